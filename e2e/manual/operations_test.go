@@ -229,7 +229,7 @@ func TestBackupAndRestore(t *testing.T) {
 	s.admin.follow(step(t, "docs/backups.md#restoring-chosen-topics"))
 	s.admin.prints(otherTopics+"; lookupctl channels invoices", "invoices orders receipts refunds archive")
 
-	s.admin.run("lookupctl topic delete orders")
+	s.admin.run("lookupctl topic delete orders --skip-nsqds")
 	history := s.admin.run(step(t, "docs/emergencies.md#who-deleted-it"))
 	if !strings.Contains(history, s.admin.node.IP) || !strings.Contains(history, "nsqd1") {
 		t.Errorf("the history does not name both the workstation and the nsqd:\n%s", history)
@@ -313,4 +313,16 @@ func TestUpgradeAndRollback(t *testing.T) {
 	tr.restart(step(t, "docs/upgrading.md#rollback"))
 	s.admin.prints(running, "current current "+old)
 	s.admin.eventually("lookupctl verify")
+}
+
+func TestDeletingAChannel(t *testing.T) {
+	s := newCluster(t)
+	blocks := steps(t, "docs/topics.md#deleting-a-channel-or-a-topic", 2)
+	const audit = "curl -fsS 'nsqd1:4151/stats?format=json&topic=orders' | grep -c audit || true"
+	s.admin.run("lookupctl channel create orders audit")
+	s.admin.eventually("lookupctl -o json channels orders | jq -e '.states | all(.nsqds == 1)'")
+	s.admin.follow(blocks[0])
+	s.admin.prints(audit, "1")
+	s.admin.follow(blocks[1])
+	s.admin.prints(audit, "0")
 }

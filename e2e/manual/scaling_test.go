@@ -7,7 +7,7 @@ import (
 )
 
 func TestDeletingManyChannels(t *testing.T) {
-	s := newCluster(t, "nsqadmin", "app")
+	s := newCluster(t, "app")
 	blocks := steps(t, "docs/scaling.md#deleting-many-channels", 2)
 	list, deleteListed := blocks[0], blocks[1]
 
@@ -21,15 +21,12 @@ func TestDeletingManyChannels(t *testing.T) {
 	s.on("app").addProgram(harness.Programs.NsqToFile, "/bin/nsq_to_file")
 	s.on("app").startService("consumer",
 		"nsq_to_file -topic events -channel worker-live -output-dir . -nsqd-tcp-address nsqd1:4150")
-	s.on("nsqadmin").addProgram(harness.Programs.Nsqadmin, "/bin/nsqadmin")
-	s.on("nsqadmin").startService("nsqadmin", "nsqadmin"+lookupdFlags)
 
 	const channels = `curl -fsS 'nsqd1:4151/stats?format=json&topic=events' |
 		jq -r '.topics[].channels[] | "\(.channel_name):depth=\(.depth),clients=\(.client_count)"'`
 	s.admin.prints(channels, "archive:depth=1,clients=0 worker-1:depth=1,clients=0 worker-2:depth=1,clients=0 "+
 		"worker-3:depth=1,clients=0 worker-live:depth=1,clients=1")
 	s.awaitAll(replicas, "lookup events", ".channels | sort[]", "archive worker-1 worker-2 worker-3 worker-live")
-	s.admin.eventually("curl -fsS nsqadmin:4171/api/topics/events")
 
 	s.admin.follow(list)
 	s.admin.prints("sort unused.txt", "worker-1 worker-2 worker-3")
