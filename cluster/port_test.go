@@ -70,7 +70,7 @@ func TestReplicaWithoutClusterKeepsItsClientsPrivate(t *testing.T) {
 			s.AuthChecksum = "private"
 			s.Unauthorized = []diag.UnauthorizedClient{{Address: "private"}}
 			s.ClientTLS.Plain = []api.PlainClient{{Address: "private"}}
-			s.Deleted = []diag.Deleted{{Topic: "private"}}
+			s.Deleted, s.DeletedChannels = []diag.Deleted{{Topic: "private"}}, []diag.Deleted{{Topic: "private"}}
 			s.ExpiringNetworks, s.ExpiringCredentials = []string{"private"}, []string{"private"}
 		}
 		r := open(t, cfg)

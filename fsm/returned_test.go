@@ -14,8 +14,9 @@ func TestReturnedChannels(t *testing.T) {
 		changes []Change
 		want    string
 	}{
-		"a reconnecting nsqd":             {[]Change{back}, "t/c late"},
-		"two of them":                     {[]Change{Register(late, "t", ""), Register(other, "t", "c"), back}, "t/c late other"},
+		"a reconnecting nsqd": {[]Change{back}, "t/c late"},
+		"two of them": {[]Change{Register(late, "t", ""), Register(other, "t", "c"), back},
+			"t/c late other"},
 		"a name that was never deleted":   {[]Change{Register(late, "t", "d")}, ""},
 		"a consumer":                      {[]Change{Register(a, "t", "c"), back}, ""},
 		"a consumer before a PING":        {[]Change{Register(young, "t", "c")}, ""},

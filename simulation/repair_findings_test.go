@@ -211,7 +211,7 @@ func TestSuspendedDeclarationIsReported(t *testing.T) {
 		subscribe(s.nsqd, "audit", "billing")
 		s.nsqd.Delete("orders", "audit")
 		time.Sleep(10 * time.Second)
-		s.expectAdvice("declared, but deleted on "+s.nsqd.Name(), "create orders audit", "delete orders audit")
+		s.expectAdvice("declared, but deleted on "+s.nsqd.Name(), "create orders audit", "nsqds orders audit")
 		s.expectFinding(diag.Suspended, false)
 		time.Sleep(findings.MissingFor)
 		s.expectFinding(diag.Suspended, true)

@@ -35,6 +35,7 @@ const (
 	NotEnrolled     = "not_enrolled"
 	TopicIdle       = "topic_without_nsqd"
 	TopicDeleted    = "deleted_topic"
+	ChannelDeleted  = "deleted_channel"
 	ChannelUnheld   = "channel_without_nsqd"
 	ChannelMissing  = "channel_missing"
 	Suspended       = "declaration_suspended"

@@ -50,6 +50,8 @@ type Report struct {
 	// The reason is a kind of finding, or one of the constants Silent, Expired and SeenExpired.
 	ConnectFailures map[string]string `json:"refused,omitempty"`
 	Deleted         []Deleted         `json:"deleted,omitempty"`
+	// DeletedChannels is apart from Deleted, because 1.5 would take each entry for a deleted topic.
+	DeletedChannels []Deleted `json:"deleted_channels,omitempty"`
 	// GossipKeys holds the fingerprints of the replica's gossip keys, starting with the one that encrypts. It is
 	// empty if gossip is not encrypted.
 	GossipKeys []string `json:"gossip_keys,omitzero"`
@@ -112,15 +114,16 @@ const (
 	SeenExpired = "seen_expired"
 )
 
-// Deleted is a topic that was deleted from the registry while an nsqd still holds it. The nsqd does
-// not register the topic again on its own.
+// Deleted is a topic or channel that was deleted from the registry while an nsqd still holds it. The nsqd registers
+// it again only when it reconnects.
 type Deleted struct {
-	Topic string `json:"topic"`
+	Topic   string `json:"topic"`
+	Channel string `json:"channel,omitempty"`
 	// Nsqd is the nsqd's broadcast address and HTTP port.
 	Nsqd string `json:"nsqd"`
 	// Name is the nsqd's broadcast address and TCP port, which is how nsqds are displayed.
 	Name string `json:"name,omitempty"`
-	// More reports that further nsqds hold the topic, but are not listed.
+	// More reports that further nsqds hold it, but are not listed.
 	More bool `json:"more,omitempty"`
 }
 

@@ -54,6 +54,7 @@ var kinds = []kind{
 	{NotEnrolled, api.Warning, everyone, CheckNsqds, noEffect, quiet},
 	{TopicIdle, api.Note, topicReaders, CheckRegistry, noEffect, quiet},
 	{TopicDeleted, varies, topicReaders, CheckRegistry, noEffect, quiet},
+	{ChannelDeleted, api.Warning, topicReaders, CheckRegistry, noEffect, quiet},
 	{ChannelUnheld, varies, topicReaders, CheckRegistry, noEffect, quiet},
 	{ChannelMissing, varies, topicReaders, CheckRegistry, noEffect, quiet},
 	{Suspended, varies, topicReaders, CheckRegistry, noEffect, quiet},

@@ -86,8 +86,8 @@ func (c *checker) checkPartialChannels() {
 
 // partialAdvice says how to create the channels everywhere, and how to delete them. No command includes
 // a deleted or a one-host channel, because every nsqd would then queue messages that nobody reads.
-// lookupctl cannot delete a channel on the nsqds, so that step needs nsqadmin.
 func partialAdvice(channels []PartialChannel) string {
+	const deleteAnyChannel = "`lookupctl channel delete --from-nsqds TOPIC CHANNEL`"
 	var repair creations
 	var deleted, onOneHost, advice []string
 	for _, p := range channels {
@@ -103,7 +103,7 @@ func partialAdvice(channels []PartialChannel) string {
 	if n := len(deleted); n > 0 {
 		names := joinFirst(deleted[:min(n, maxTopics)], n, ", ")
 		advice = append(advice, "the registry knows of a deletion of "+names,
-			"to finish a deletion, delete the channel in nsqadmin while all its nsqds are running",
+			"to finish a deletion, run "+deleteAnyChannel,
 			"to undo one, create the channel again with lookupctl")
 	}
 	if n := len(onOneHost); n > 0 {
@@ -111,7 +111,7 @@ func partialAdvice(channels []PartialChannel) string {
 			"leave a channel that belongs there alone, and declare one that does not with lookupctl")
 	}
 	if len(repair.topics) > 0 {
-		advice = append(advice, "if nobody reads a channel any more, delete it in nsqadmin",
+		advice = append(advice, "if nobody reads a channel any more, run "+deleteAnyChannel,
 			"if consumers need it on every nsqd, declare it: "+repair.commands())
 	}
 	return strings.Join(advice, "; ")

@@ -45,7 +45,7 @@ func TestPartialChannels(t *testing.T) {
 func TestAdviceForMissingChannelsGivesBothWaysOut(t *testing.T) {
 	f := threeVoters()
 	f.Registry.Partial = []PartialChannel{{Topic: "orders", Channel: "email"}}
-	s := wantFindings(t, f, "note channel_missing|delete it in nsqadmin|`lookupctl channel create orders email`")
+	s := wantFindings(t, f, "note channel_missing|delete --from-nsqds|`lookupctl channel create orders email`")
 	if do := s.Findings[0].Do; strings.Contains(do, "deletion") {
 		t.Errorf("without a deleted channel: %s", do)
 	}
@@ -55,8 +55,9 @@ func TestAdviceForMissingChannelsGivesBothWaysOut(t *testing.T) {
 	wantFindings(t, f, "note channel_missing|a deletion of orders/audit;|`lookupctl channel create orders email`")
 
 	f.Registry.Partial = []PartialChannel{deleted}
-	found := wantFindings(t, f, "note channel_missing|delete the channel in nsqadmin|create the channel").Findings[0]
-	if strings.Contains(found.Do, "`") || strings.Contains(found.Do, "consumers") || len(found.Topics) != 1 {
+	found := wantFindings(t, f, "note channel_missing|delete --from-nsqds TOPIC|create the channel").Findings[0]
+	if strings.Contains(found.Do, "channel create") || strings.Contains(found.Do, "consumers") ||
+		len(found.Topics) != 1 {
 		t.Errorf("for a deleted channel alone: %+v", found)
 	}
 

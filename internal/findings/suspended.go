@@ -52,7 +52,7 @@ func suspendedFinding(channels []SuspendedChannel, severity api.Severity) api.Fi
 		topics, names = appendNew(topics, s.Topic), append(names, describeSuspension(s.Topic, s.Channel, s.DroppedBy))
 		if args := quoteArgs(s.Topic, s.Channel); i < maxCommands {
 			declarations = append(declarations, "`lookupctl channel create "+args+"`")
-			deletions = append(deletions, "`lookupctl channel delete "+args+"`")
+			deletions = append(deletions, "`"+DeleteFromNsqds(s.Topic, s.Channel)+"`")
 		}
 	}
 	return api.Finding{
@@ -63,7 +63,6 @@ func suspendedFinding(channels []SuspendedChannel, severity api.Severity) api.Fi
 			isOrAre(len(channels)), joinFirst(names, len(channels), "; ")),
 		Why: "the replicas do not restore such a channel on any nsqd, so it misses the messages of those that lack it",
 		Do: "if consumers need the channel on every nsqd, declare it again: " + strings.Join(declarations, "; ") +
-			"; if nobody reads it, delete it in nsqadmin, or on the other nsqds and then in the registry: " +
-			strings.Join(deletions, "; "),
+			"; if nobody reads it, delete it and its messages everywhere: " + strings.Join(deletions, "; "),
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
-	"net/url"
 	"slices"
 	"strconv"
 	"strings"
@@ -85,7 +84,6 @@ func (c *checker) checkDeletedTopics() {
 	}
 	for _, topic := range slices.Sorted(maps.Keys(nsqds)) {
 		at := distinct(nsqds[topic])
-		deleteURL := "http://" + at[0] + "/topic/delete?topic=" + url.QueryEscape(topic)
 		for i, address := range at {
 			at[i] = names[address]
 		}
@@ -102,8 +100,8 @@ func (c *checker) checkDeletedTopics() {
 				"meanwhile other nsqds create it without its channels, which then miss messages",
 			Do: "to undo the deletion, which puts the topic's nsqds and channels back into lookups: " +
 				"`" + Undelete(topic, "") + "`; " +
-				"only if you meant to delete the topic and its messages, delete it on each nsqd too: " +
-				"`curl -X POST " + diag.Quote(deleteURL) + "`",
+				"only if you meant to delete the topic and its messages, finish the deletion: " +
+				"`" + DeleteFromNsqds(topic) + "`",
 		})
 	}
 	for _, b := range c.Registry.Bare {

@@ -52,7 +52,7 @@ func TestDeletedTopicAdvisesRestoringFirst(t *testing.T) {
 		f.report(0, func(r *diag.Report) { r.Deleted = append(r.Deleted, diag.Deleted{Topic: "orders", Nsqd: nsqd}) })
 	}
 	do := wantFindings(t, f, "warning deleted_topic|`lookupctl topic undelete orders`").Findings[0].Do
-	if !strings.HasPrefix(do, "to undo the deletion") || strings.Count(do, "/topic/delete") != 1 {
+	if !strings.HasPrefix(do, "to undo the deletion") || strings.Count(do, "topic delete --from-nsqds") != 1 {
 		t.Errorf("advice: %s", do)
 	}
 }

@@ -369,6 +369,13 @@ func (g *group) isTrue(f api.Finding) bool {
 				return d.has(entry{Topic: f.Topics[0], Channel: channel})
 			})
 		})
+	case diag.ChannelDeleted:
+		// A client has deleted a channel only in the registry, or while an nsqd was away.
+		return slices.ContainsFunc(g.runningNsqds(), func(d *nsqd) bool {
+			return slices.ContainsFunc(deletableChannels, func(channel string) bool {
+				return d.has(entry{Topic: f.Topics[0], Channel: channel})
+			})
+		})
 	case diag.AllNsqdsDrained:
 		running := g.runningNsqds()
 		return len(running) > 0 && !slices.ContainsFunc(running, func(d *nsqd) bool { return !d.undrainFailed })

@@ -15,78 +15,78 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/history"
 )
 
+// maxReportedTopics is the maximum number of topics in a report, and of channels. nsqdsTold is the maximum number of
+// nsqds for each. These limits keep peers.Stats small.
 const (
-	// deletionsSeen is how many of the latest deletions are checked against the nsqds.
-	deletionsSeen = 100
-	// maxReportedTopics is the maximum number of topics in a report, and nsqdsTold is the maximum
-	// number of nsqds per topic. These limits keep peers.Stats small.
 	maxReportedTopics = 10
 	nsqdsTold         = 3
 )
 
-// deletedTopics tracks the topics that were recently deleted from the registry but still exist on
-// nsqds connected to this replica.
-type deletedTopics struct {
-	found []diag.Deleted
-	// index is the index of the last state that was checked completely.
-	index uint64
+// leftovers tracks the topics and channels that were deleted from the registry, but still exist on nsqds connected to
+// this replica.
+type leftovers struct {
+	topics, channels []diag.Deleted
+	// since holds the time at which each name was first seen left over.
+	since map[fsm.Name]time.Time
 }
 
-// look recomputes d.found. The work is skipped if the state is unchanged and nothing was found last
-// time.
-func (d *deletedTopics) look(state *fsm.State, sessions *local.Sessions, now time.Time) {
-	if d.index == state.Index() && len(d.found) == 0 {
-		return
-	}
-	d.found = nil
-	settled, reported := true, 0
-	connected := sessions.All()
-	deletions := slices.Collect(maps.Values(newest(state.History(history.Filter{
-		Kind:  history.TopicDeleted,
-		Limit: deletionsSeen,
-		// Skip ephemeral topics, because they expire so often that they would push an accidental
-		// deletion out of the result.
-		Visible: func(topic string) bool { return !fsm.IsEphemeral(topic) },
-	}))))
-	slices.SortFunc(deletions, func(a, b history.Record) int {
-		return cmp.Or(b.Time.Compare(a.Time), cmp.Compare(a.Topic, b.Topic))
-	})
-	for _, last := range deletions {
-		switch age := now.Sub(last.Time); {
-		case age < findings.DeletionSettles:
-			settled = false
-		case age < findings.GoneFor && reported < maxReportedTopics:
-			if still := stillWith(last.Topic, state, connected); len(still) > 0 {
-				d.found = append(d.found, still...)
-				reported++
-			}
+// look returns the leftovers that follow l. The newest come first, so that old ones cannot crowd out an accident.
+func (l leftovers) look(state *fsm.State, sessions *local.Sessions, now time.Time) leftovers {
+	next := leftovers{since: make(map[fsm.Name]time.Time)}
+	holders := make(map[fsm.Name][]*fsm.ProducerInfo)
+	for _, s := range sessions.All() {
+		info, names := s.Leftovers(state)
+		for _, name := range names {
+			next.since[name] = sinceWhen(l.since[name], now, true)
+			holders[name] = append(holders[name], &info)
 		}
 	}
-	if settled {
-		d.index = state.Index()
+	for _, name := range slices.SortedFunc(maps.Keys(holders), func(a, b fsm.Name) int {
+		return cmp.Or(next.since[b].Compare(next.since[a]), cmp.Compare(a.Topic, b.Topic),
+			cmp.Compare(a.Channel, b.Channel))
+	}) {
+		list := &next.channels
+		if name.Channel == "" {
+			list = &next.topics
+		}
+		if now.Sub(next.since[name]) >= findings.DeletionSettles && countNames(*list) < maxReportedTopics {
+			*list = append(*list, stillOn(name, holders[name])...)
+		}
 	}
+	return next
 }
 
-// stillWith returns the nsqds that have registered a topic on their connection, although the
-// registry no longer lists the topic for them. The result is sorted by address and holds at most
-// nsqdsTold nsqds.
-func stillWith(topic string, state *fsm.State, connected []*local.Session) (still []diag.Deleted) {
-	for _, s := range connected {
-		if info, has := s.Has(topic); has && !state.Holds(topic, info.Producer()) {
-			still = append(still, diag.Deleted{
-				Topic: topic,
-				Nsqd:  net.JoinHostPort(info.BroadcastAddress, strconv.Itoa(info.HTTPPort)),
-				Name:  net.JoinHostPort(info.BroadcastAddress, strconv.Itoa(info.TCPPort)),
-			})
-		}
+func countNames(list []diag.Deleted) int {
+	return len(slices.CompactFunc(slices.Clone(list), func(a, b diag.Deleted) bool {
+		return a.Topic == b.Topic && a.Channel == b.Channel
+	}))
+}
+
+// stillOn describes a name on its first nsqdsTold nsqds, by address.
+func stillOn(name fsm.Name, nsqds []*fsm.ProducerInfo) (still []diag.Deleted) {
+	for _, info := range nsqds {
+		still = append(still, diag.Deleted{
+			Topic:   name.Topic,
+			Channel: name.Channel,
+			Nsqd:    net.JoinHostPort(info.BroadcastAddress, strconv.Itoa(info.HTTPPort)),
+			Name:    net.JoinHostPort(info.BroadcastAddress, strconv.Itoa(info.TCPPort)),
+		})
 	}
 	slices.SortFunc(still, func(a, b diag.Deleted) int { return cmp.Compare(a.Nsqd, b.Nsqd) })
-	if len(still) > nsqdsTold {
-		// Clone the slice so that the rest of its array can be freed.
-		still = slices.Clone(still[:nsqdsTold])
-		still[0].More = true
+	still[0].More = len(still) > nsqdsTold
+	return still[:min(len(still), nsqdsTold)]
+}
+
+// returnedChannels returns the deleted channels that a reconnecting nsqd has brought back.
+func returnedChannels(state *fsm.State) (found []findings.DeletedChannel) {
+	for name, nsqds := range state.ReturnedChannels {
+		c := findings.DeletedChannel{Topic: name.Topic, Channel: name.Channel, More: len(nsqds) > nsqdsTold}
+		for _, k := range nsqds[:min(len(nsqds), nsqdsTold)] {
+			c.Nsqds = append(c.Nsqds, k.String())
+		}
+		found = append(found, c)
 	}
-	return still
+	return found
 }
 
 // newest returns the last record of each topic.

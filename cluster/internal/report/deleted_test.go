@@ -13,8 +13,9 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 )
 
-func TestDeletedTopics(t *testing.T) {
+func TestLeftovers(t *testing.T) {
 	still := []diag.Deleted{{Topic: "t", Nsqd: "n1:4151", Name: "n1:4150"}}
+	channel := []diag.Deleted{{Topic: "t", Channel: "c", Nsqd: "n1:4151", Name: "n1:4150"}}
 	tp := newTape(t, "a")
 	id := tp.connect("a", 1, "t")
 	sessions := local.NewSessions(local.SessionConfig{RegisterWindow: 9, CommitTimeout: time.Minute},
@@ -30,32 +31,37 @@ func TestDeletedTopics(t *testing.T) {
 		}
 	}
 	must(session.Register("t", "c"))
-	var d deletedTopics
+	must(session.Register("t", "e#ephemeral"))
+	remove := func(topic, channel string) func() {
+		return func() {
+			if sessions.Delete(fsm.Deletion{Topic: topic, Channel: channel}); channel == "" {
+				tp.send("a", fsm.DeleteTopic(topic))
+			} else {
+				tp.send("a", fsm.DeleteChannel(topic, channel))
+			}
+		}
+	}
+	wait := func() { tp.now = tp.now.Add(findings.DeletionSettles) }
+	var l leftovers
 	for _, step := range []struct {
 		name string
 		do   func()
 		want []diag.Deleted
 	}{
-		{"nothing is deleted", func() {}, nil},
-		{"just deleted", func() { tp.send("a", fsm.DeleteTopic("t")) }, nil},
-		{"the nsqd still has it", func() { tp.now = tp.now.Add(findings.DeletionSettles) }, still},
-		{"registered again", func() { tp.send("a", fsm.Register(id, "t", "")) }, nil},
-		{"deleted again", func() {
-			tp.send("a", fsm.DeleteTopic("t"))
-			tp.now = tp.now.Add(findings.DeletionSettles)
-		}, still},
-		{"and a day later", func() { tp.now = tp.now.Add(findings.GoneFor - findings.DeletionSettles - 1) }, still},
-		{"then it is forgotten", func() { tp.now = tp.now.Add(1) }, nil},
-		{"once more", func() {
-			tp.send("a", fsm.CreateTopic("t"))
-			tp.send("a", fsm.DeleteTopic("t"))
-			tp.now = tp.now.Add(findings.DeletionSettles)
-		}, still},
-		{"deleted at the nsqd", func() { must(session.Unregister("t", "")) }, nil},
+		{"nothing is deleted", wait, nil},
+		{"just deleted", remove("t", ""), nil},
+		{"the nsqd still has it", wait, still},
+		{"registered again", func() { tp.send("a", fsm.Register(id, "t", "c")) }, nil},
+		{"and later", wait, nil},
+		{"a channel is deleted", remove("t", "c"), nil},
+		{"the nsqd still has that", wait, channel},
+		{"created again", func() { tp.send("a", fsm.CreateChannel("t", "c")) }, nil},
+		{"deleted again", remove("t", "c"), nil},
+		{"deleted at the nsqd", func() { must(session.Unregister("t", "c")); wait() }, nil},
 	} {
 		step.do()
-		if d.look(tp.State(), sessions, tp.now); !slices.Equal(d.found, step.want) {
-			t.Errorf("%s: %+v, want %+v", step.name, d.found, step.want)
+		if l = l.look(tp.State(), sessions, tp.now); !slices.Equal(slices.Concat(l.topics, l.channels), step.want) {
+			t.Errorf("%s: %+v, want %+v", step.name, l, step.want)
 		}
 	}
 }
@@ -76,19 +82,19 @@ func TestManyDeletedTopics(t *testing.T) {
 			}
 		}
 	}
+	var l leftovers
 	for topic := range 20 {
 		tp.now = tp.now.Add(time.Second)
-		tp.send("a", fsm.CreateTopic(fmt.Sprint("t", topic)))
-		tp.send("a", fsm.DeleteTopic(fmt.Sprint("t", topic)))
+		sessions.Delete(fsm.Deletion{Topic: fmt.Sprint("t", topic)})
+		l = l.look(tp.State(), sessions, tp.now)
 	}
-	var d deletedTopics
-	d.look(tp.State(), sessions, tp.now.Add(time.Minute))
+	l = l.look(tp.State(), sessions, tp.now.Add(time.Minute))
 	newest := []diag.Deleted{
 		{Topic: "t19", Nsqd: "n0:4151", Name: "n0:4150", More: true},
 		{Topic: "t19", Nsqd: "n1:4151", Name: "n1:4150"},
 		{Topic: "t19", Nsqd: "n2:4151", Name: "n2:4150"},
 	}
-	if len(d.found) != maxReportedTopics*nsqdsTold || !slices.Equal(d.found[:nsqdsTold], newest) {
-		t.Errorf("%+v", d.found)
+	if len(l.topics) != maxReportedTopics*nsqdsTold || !slices.Equal(l.topics[:nsqdsTold], newest) {
+		t.Errorf("%+v", l.topics)
 	}
 }
