@@ -1,8 +1,11 @@
 package console
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"iter"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -32,6 +35,8 @@ type replica struct {
 
 	mu    sync.Mutex
 	fault func(*findings.Facts) // changes the facts of a healthy cluster, if not nil
+	// queues is what the nsqds report. If it is nil, every topic delivers.
+	queues *api.Queues
 }
 
 // newReplica returns a replica that started three days ago, and does not serve yet.
@@ -46,7 +51,7 @@ func (r *replica) serve(t *testing.T, rules *auth.File) {
 	t.Helper()
 	l := ports.Listen()
 	r.url = "http://" + l.Addr().String()
-	r.server = httpapi.New(httpapi.Config{Replica: r, Auth: rules})
+	r.server = httpapi.New(httpapi.Config{Replica: r, Auth: rules, Queues: r.readQueues})
 	go r.server.Serve(l)
 	t.Cleanup(r.stop)
 }
@@ -57,6 +62,21 @@ func (r *replica) setFault(fault func(*findings.Facts)) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.fault = fault
+}
+
+func (r *replica) setQueues(queues *api.Queues) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.queues = queues
+}
+
+func (r *replica) readQueues(
+	_ context.Context, _ *fsm.State, named []string, _ func(string) bool, _ func(fsm.ProducerInfo) string,
+) (iter.Seq[api.TopicQueues], []api.UnansweredNsqd) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	queues := cmp.Or(r.queues, &api.Queues{Topics: []api.TopicQueues{delivering(named[0], 1)}})
+	return slices.Values(queues.Topics), append([]api.UnansweredNsqd{}, queues.Unanswered...)
 }
 
 func (r *replica) ReadFresh(context.Context, consistency.Level, string) (*fsm.State, error) {

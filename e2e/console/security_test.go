@@ -122,6 +122,7 @@ func TestAuthFile(t *testing.T) {
 	p.Shows("#refusal", "not allowed to read topic payroll")
 	p.Press("rl_all" + kb.Enter)
 	p.Shows("#nsqds", "vault:4150")
+	p.Shows("#queues", "billing")
 	stored := p.Eval(`[localStorage.length, sessionStorage.length, document.cookie,
 		(location.href + document.documentElement.outerHTML).includes("rl_all")]`)
 	if stored != "0,1,,false" {

@@ -1,9 +1,12 @@
 package features
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"math"
+	"net"
+	"net/http"
 	"os"
 	"syscall"
 	"testing"
@@ -36,6 +39,7 @@ func TestConsolePictures(t *testing.T) {
 	playTraffic(t, c, map[int]func(){
 		280: func() {
 			p.Shows("#nsqds", "Tombstoned", "Former")
+			p.Shows("#delivery", "orders-worker: paused")
 			p.Picture(pictures + "-topic.png")
 			p.Visit("#/")
 			p.Shows("#banner", "All is well")
@@ -62,12 +66,7 @@ func playTraffic(t *testing.T, c *harness.Cluster, extra map[int]func()) {
 			for _, topic := range []string{topics[len(nsqds)%len(topics)], topics[len(nsqds)%3]} {
 				registrations = append(registrations, topic+" archive", topic+" "+topic+"-worker")
 			}
-			var conns []*nsqdconn.Conn
-			for _, to := range c.Replicas {
-				conns = append(conns,
-					harness.MustConnect(t, to.Lookupd, fmt.Sprintf("queue%02d", len(nsqds)+1), registrations...))
-			}
-			nsqds = append(nsqds, conns)
+			nsqds = append(nsqds, playNsqd(t, c, len(nsqds)+1, registrations))
 		}
 	}
 	post := func(path string) {
@@ -111,4 +110,49 @@ func playTraffic(t *testing.T, c *harness.Cluster, extra map[int]func()) {
 		}
 		<-ticker.C
 	}
+}
+
+// playNsqd connects the nsqd with the given number to every replica. It has a loopback address of its own, because
+// replicas call an nsqd only at the address from which it has connected. Its /stats know only the topic orders, whose
+// channel orders-worker is paused on queue09.
+func playNsqd(t *testing.T, c *harness.Cluster, number int, registrations []string) (conns []*nsqdconn.Conn) {
+	name, ip := fmt.Sprintf("queue%02d", number), net.IPv4(127, 0, 1, byte(number))
+	worker := `"depth":0,"in_flight_count":3`
+	if name == "queue09" {
+		worker = `"depth":1582,"paused":true`
+	}
+	routes := http.NewServeMux()
+	for path, body := range map[string]string{
+		"/info":                      fmt.Sprintf(`{"hostname":%[1]q,"broadcast_address":%[1]q}`, name),
+		"/config/broadcast_tcp_port": "4150",
+		"/stats": `{"topics":[{"topic_name":"orders","channels":[{"channel_name":"archive","depth":4,` +
+			`"in_flight_count":20,"client_count":1},{"channel_name":"orders-worker","client_count":2,` + worker + `}]}]}`,
+	} {
+		routes.HandleFunc(path, func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, body) })
+	}
+	l, err := net.ListenTCP("tcp", &net.TCPAddr{IP: ip, Port: 4151})
+	if err != nil {
+		t.Fatal(err)
+	}
+	server := &http.Server{Handler: routes}
+	go server.Serve(l)
+	t.Cleanup(func() { server.Close() })
+
+	for _, to := range c.Replicas {
+		raw, err := (&net.Dialer{LocalAddr: &net.TCPAddr{IP: ip}}).Dial("tcp", to.TCP)
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { raw.Close() })
+		conn := &nsqdconn.Conn{Conn: raw, Timeout: nsqdconn.ResponseTimeout}
+		_, err = conn.Exchange(nsqdconn.Handshake(nsqdconn.Identity(name, 4150, 4151)))
+		for _, r := range registrations {
+			err = errors.Join(err, conn.ExpectOK("REGISTER "+r))
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		conns = append(conns, conn)
+	}
+	return conns
 }

@@ -15,7 +15,7 @@ const destructive = [
 export const isDestructive = (line) => destructive.some((pattern) => pattern.test(line));
 
 // These arguments of lookupctl need only the permission that the console itself has.
-const readOnly = /^(members|status|doctor|topics|nodes|can-restart)\b/;
+const readOnly = /^(members|status|doctor|topics|nodes|queues|can-restart)\b/;
 
 const quoted = (word) => (/^[\w.:/-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`);
 
@@ -54,6 +54,8 @@ export function undo(deletion, topic) {
   const line = undelete(deletion, topic);
   return line && h("details", { class: "undo" }, h("summary", null, "Undo"), line);
 }
+
+export const showQueues = (topic) => command(`lookupctl queues ${topic.startsWith("-") ? "-- " : ""}${quoted(topic)}`);
 
 export function command(line) {
   const [, args] = line.match(/^lookupctl (?!tls (?:init|renew|inspect)\b)(.*)/s) ?? [];

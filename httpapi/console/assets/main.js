@@ -22,7 +22,7 @@ import { afterTyping, link, mark, name, notice, quiet } from "./widgets.js";
 const views = {
   dashboard: { render: overview, field: "status", section: "dashboard", title: "Overview" },
   topics: { render: topicList, field: "topic_list", section: "topics", title: "Topics" },
-  topic: { render: topicDetail, field: "topic", section: "topics" },
+  topic: { render: (data, route) => topicDetail(data, route, poller.queues), field: "topic", section: "topics" },
   nsqds: { render: nsqdList, field: "nsqd_list", section: "nsqds", title: "nsqds" },
   nsqd: { render: nsqdDetail, field: "nsqd", section: "nsqds" },
   history: { render: historyList, field: "history", section: "history", title: "History" },
