@@ -87,7 +87,10 @@ func serveAll(t *testing.T, h http.HandlerFunc) *httptest.Server {
 	return server
 }
 
-// A replica that hangs costs a command one ordinary timeout, even if the command allows its change more.
+// probeTime is lost if no address looks like a replica's. The fakes lack the probe's route, as nsqlookupd does.
+const probeTime = 2 * time.Second
+
+// A replica that hangs costs a command one ordinary timeout at most, even if it allows its change more.
 func TestHungFirstReplicaCostsOneTimeout(t *testing.T) {
 	const slow = 3 * defaultTimeout // how long the change takes at the replica that works
 	for name, c := range map[string]struct {
@@ -113,7 +116,7 @@ func TestHungFirstReplicaCostsOneTimeout(t *testing.T) {
 				start := time.Now()
 				args := strings.Fields(strings.Replace(c.command, "SOURCE", source.URL, 1))
 				r := (&run{env: []string{"LOOKUPCTL_ADDR=" + hung.URL + "," + b.URL}}).do(t, args...)
-				if took := time.Since(start).Round(time.Second); r.code != 0 || took != defaultTimeout+slow {
+				if took := time.Since(start).Round(time.Second); r.code != 0 || took != probeTime+defaultTimeout+slow {
 					t.Errorf("exit code %d after %s", r.code, took)
 				}
 			})
@@ -144,8 +147,17 @@ func TestRejectedReadCostsNoSecondTimeout(t *testing.T) {
 				r := (&run{env: []string{"LOOKUPCTL_ADDR=" + hungReplica(t).URL + "," + b.URL}}).
 					do(t, strings.Fields(command)...)
 				took := time.Since(start).Round(time.Second)
-				if took != defaultTimeout || len(b.asked(http.MethodGet)) < 2 {
+				if took != probeTime+defaultTimeout || len(b.asked(http.MethodGet)) < 2 {
 					t.Errorf("exit code %d after %s and the reads %q", r.code, took, b.asked(http.MethodGet))
+				}
+
+				var tokens atomic.Int64
+				b.set("HEAD /cluster/status", countingTokens(&tokens, fromNSQ(http.StatusMethodNotAllowed)))
+				start = time.Now()
+				(&run{env: []string{"LOOKUPCTL_TOKEN=secret", "LOOKUPCTL_ADDR=" + hungReplica(t).URL + "," + b.URL}}).
+					do(t, strings.Fields(command)...)
+				if took := time.Since(start); took > 300*time.Millisecond || tokens.Load() > 0 {
+					t.Errorf("with probes, it took %s, and %d of them had the token", took, tokens.Load())
 				}
 			})
 		})

@@ -11,7 +11,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
 	"github.com/raftlookupd/raftlookupd/testkit/eventually"
 	"github.com/raftlookupd/raftlookupd/testkit/simnet"
 )
@@ -105,8 +104,8 @@ func TestRunOnASimulatedNetwork(t *testing.T) {
 		args := []string{"--addr", "lookup1,lookup2", "topics"}
 		r.code = RunOn(t.Context(), laptop.Host(), args, nil, nil, &r.stdout, &r.stderr)
 		r.want(t, exitDone, "orders\n", "")
-		if took := time.Since(start); took.Round(time.Second) != client.MaxDial {
-			t.Errorf("failing over from a silent machine took %s, want %s", took, client.MaxDial)
+		if took := time.Since(start); took > time.Second/2 {
+			t.Errorf("failing over from a silent machine took %s", took)
 		}
 	})
 }

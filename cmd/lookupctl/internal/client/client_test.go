@@ -29,7 +29,9 @@ func (all replicas) RoundTrip(r *http.Request) (*http.Response, error) {
 		return nil, &net.OpError{Op: "dial", Err: errors.New("refused")}
 	}
 	w := httptest.NewRecorder()
-	all[r.Host](w, r)
+	if r.Method != http.MethodHead {
+		all[r.Host](w, r)
+	}
 	return w.Result(), nil
 }
 

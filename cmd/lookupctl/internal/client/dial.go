@@ -6,8 +6,10 @@ import (
 	"errors"
 	"net"
 	"net/url"
+	"sync"
 	"time"
 
+	"github.com/raftlookupd/raftlookupd/internal/lib/await"
 	"github.com/raftlookupd/raftlookupd/internal/lib/host"
 )
 
@@ -55,7 +57,7 @@ func dial(ctx context.Context, h host.Host, request time.Duration, network, addr
 	var first error
 	for _, address := range addresses {
 		attempt, cancel := context.WithTimeout(ctx, DialTimeout(request)/time.Duration(len(addresses)))
-		conn, err := h.DialContext(attempt, network, address)
+		conn, err := dialAny(attempt, h, network, address)
 		wasCutShort := attempt.Err() != nil && ctx.Err() == nil
 		cancel()
 		if wasCutShort && errors.As(err, new(*net.DNSError)) {
@@ -67,6 +69,40 @@ func dial(ctx context.Context, h host.Host, request time.Duration, network, addr
 		first = cmp.Or(first, err)
 	}
 	return nil, first
+}
+
+// dialAny connects to an address. If that takes longer than the headStart, it also dials all IP addresses of the name
+// at once, where a net.Dialer spends seconds on each. An error is that of the plain attempt.
+func dialAny(ctx context.Context, h host.Host, network, address string) (net.Conn, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	connected := make(chan net.Conn, 1)
+	attempt := func(address string) error {
+		conn, err := h.DialContext(ctx, network, address)
+		if err == nil {
+			select {
+			case connected <- conn:
+			default:
+				_ = conn.Close()
+			}
+			cancel()
+		}
+		return err
+	}
+	var others sync.WaitGroup
+	others.Go(func() {
+		if name, port, _ := net.SplitHostPort(address); await.Sleep(ctx, headStart) {
+			if ips, _ := h.LookupHost(ctx, name); len(ips) > 1 {
+				await.Each(ips, func(ip string) { _ = attempt(net.JoinHostPort(ip, port)) })
+			}
+		}
+	})
+	err := attempt(address)
+	cancel()
+	if others.Wait(); len(connected) > 0 {
+		return <-connected, nil
+	}
+	return nil, err
 }
 
 // PinHost makes c connect to the given host, regardless of the host in the URL.
