@@ -92,6 +92,9 @@ type ProducerRow struct {
 	ProducerInfo
 	// Active is set if at least one session is active.
 	Active bool `json:"active"`
+	// UnreachableSince is when the nsqd's machine last responded, in Unix milliseconds. It is 0 unless the machine
+	// responds on none of the sessions.
+	UnreachableSince int64 `json:"-"`
 	// Drained is the reason why the nsqd was drained, or nil if it is not drained.
 	Drained  *string      `json:"drained"`
 	Sessions []SessionRow `json:"sessions"`
@@ -150,7 +153,7 @@ func searchText(info ProducerInfo) string {
 }
 
 func (s *State) producerRow(p *producer) ProducerRow {
-	row := ProducerRow{ProducerInfo: p.primary().info, Active: p.active()}
+	row := ProducerRow{ProducerInfo: p.primary().info, Active: p.active(), UnreachableSince: p.unreachableSince()}
 	if i, drained := findDrained(s.drained, p.key); drained {
 		row.Drained = &s.drained[i].Reason
 	}

@@ -34,8 +34,8 @@ func (r *Registry) retire(name string) bool {
 }
 
 // detailsKind marks an extra history record in a snapshot. The extra record stores the
-// history.NsqdDetails of the record before it, packed into the Producer field. Releases that do not
-// know this kind skip the extra record.
+// history.NsqdDetails of the record before it, packed into the Producer and Time fields. Releases
+// that do not know this kind skip the extra record.
 const detailsKind history.Kind = 255
 
 // usualDetails returns the details of an nsqd with default settings. Snapshots omit details that

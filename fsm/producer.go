@@ -41,6 +41,8 @@ type session struct {
 	// orphanedIndex is the index of the entry that orphaned the session. The field is 0 for a live
 	// session, and always 0 in entry format 0.
 	orphanedIndex uint64
+	// unreachableSince is 0 while the nsqd's machine responds. The fingerprint does not cover it; see unreachable.go.
+	unreachableSince int64
 }
 
 // producer is an immutable version of one nsqd and its sessions.

@@ -4,6 +4,7 @@ import (
 	"io"
 	"runtime"
 	"testing"
+	"time"
 
 	"github.com/raftlookupd/raftlookupd/fsm"
 )
@@ -25,7 +26,9 @@ func (nullSession) Ping()                                   {}
 func (nullSession) Close()                                  {}
 func (nullSession) Detach()                                 {}
 
-func nullOpen(fsm.ProducerInfo, func()) (Session, error) { return nullSession{}, nil }
+func nullOpen(fsm.ProducerInfo, func(), func() time.Duration) (Session, error) {
+	return nullSession{}, nil
+}
 
 func TestAllocations(t *testing.T) {
 	for say, want := range map[string]float64{

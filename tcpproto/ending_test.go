@@ -241,10 +241,11 @@ func TestEvictionDuringDisconnect(t *testing.T) {
 	for range 50 {
 		var evict func()
 		r := &fakeReplica{opened: make(chan *fakeSession, 1)}
-		_, addr := start(t, Config{Open: func(info fsm.ProducerInfo, e func()) (Session, error) {
+		open := func(info fsm.ProducerInfo, e func(), _ func() time.Duration) (Session, error) {
 			evict = e
-			return r.open(info, e)
-		}})
+			return r.open(info, e, nil)
+		}
+		_, addr := start(t, Config{Open: open})
 		nc := dialIdentified(t, addr)
 		s := <-r.opened
 		evict()

@@ -56,7 +56,7 @@ type fakeSession struct {
 	calls []string
 }
 
-func (r *fakeReplica) open(info fsm.ProducerInfo, evict func()) (Session, error) {
+func (r *fakeReplica) open(info fsm.ProducerInfo, evict func(), _ func() time.Duration) (Session, error) {
 	if r.openErr != nil {
 		return nil, r.openErr
 	}

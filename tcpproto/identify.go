@@ -81,7 +81,7 @@ func (c *conn) identify() ([]byte, *protocolError) {
 	if c.isAbandoned() {
 		return c.srv.greeting, nil
 	}
-	session, err := c.srv.cfg.Open(info, c.evict)
+	session, err := c.srv.cfg.Open(info, c.evict, func() time.Duration { return host.PeerSilence(c.nc) })
 	if err != nil {
 		return nil, fatal(codeUnavailable, "IDENTIFY not accepting nsqds right now", err)
 	}

@@ -158,8 +158,9 @@ type closedConn struct {
 	seen bool
 }
 
-func (c closedConn) PeerClosed() bool     { return c.seen }
-func (closedConn) SendQueue() (int, bool) { return 0, false }
+func (c closedConn) PeerSilence() time.Duration { return 0 }
+func (c closedConn) PeerClosed() bool           { return c.seen }
+func (closedConn) SendQueue() (int, bool)       { return 0, false }
 
 // The replica looks for the end of the stream if the kernel reports it, and after a pause.
 func TestAbandonedIdentify(t *testing.T) {

@@ -62,8 +62,9 @@ type Session interface {
 type Config struct {
 	// Open starts a session and must not block. If Open fails, the client gets E_UNAVAILABLE and is
 	// disconnected. evict closes the connection, and is non-blocking, idempotent and safe for
-	// concurrent use.
-	Open func(info fsm.ProducerInfo, evict func()) (Session, error)
+	// concurrent use. silence returns for how long the client's machine has sent nothing, as
+	// host.PeerSilence does, and is also non-blocking and safe for concurrent use.
+	Open func(info fsm.ProducerInfo, evict func(), silence func() time.Duration) (Session, error)
 
 	// Admit, if set, is called for each new connection and must not block. If it returns false, the
 	// connection is closed immediately.

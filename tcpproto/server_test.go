@@ -114,10 +114,11 @@ func TestEvict(t *testing.T) {
 
 func TestEvictInsideOpen(t *testing.T) {
 	r := &fakeReplica{opened: make(chan *fakeSession, 1)}
-	_, addr := start(t, Config{Open: func(info fsm.ProducerInfo, evict func()) (Session, error) {
+	open := func(info fsm.ProducerInfo, evict func(), _ func() time.Duration) (Session, error) {
 		evict()
-		return r.open(info, evict)
-	}})
+		return r.open(info, evict, nil)
+	}
+	_, addr := start(t, Config{Open: open})
 	nc := dial(t, addr)
 	send(t, nc, magicV1+identify(identifyBody))
 	expectEnd(t, nc)

@@ -80,7 +80,12 @@ type Record struct {
 type NsqdDetails struct {
 	Hostname string
 	HTTPPort int
+	// UnreachableFor is how long the nsqd's machine had not responded when its session expired, if that is known.
+	UnreachableFor time.Duration
 }
+
+// LastSignOfLife returns the latest time at which the nsqd of a departure may have been running.
+func (r *Record) LastSignOfLife() time.Time { return r.Time.Add(-r.Nsqd.UnreachableFor) }
 
 // Departure reports whether the record is about the end of an nsqd's session.
 func (r *Record) Departure() bool { return r.Kind == NsqdDisconnected || r.Kind == NsqdExpired }
@@ -109,7 +114,7 @@ func (r *Record) routine() bool {
 
 // size estimates the memory that a record occupies in a Log, without the Removed field.
 func (r *Record) size() int {
-	const fixed = 208
+	const fixed = 216
 	return fixed + len(r.Topic) + len(r.Channel) + len(r.Producer.Address) + len(r.Address) + len(r.Caller) +
 		len(r.Nsqd.Hostname)
 }

@@ -239,6 +239,13 @@ func (c *conn) PeerClosed() bool {
 	return c.eof
 }
 
+// PeerSilence implements host.SendQueuer.
+func (c *conn) PeerSilence() time.Duration {
+	c.network.mu.Lock()
+	defer c.network.mu.Unlock()
+	return time.Since(c.receivedAt)
+}
+
 // LocalAddr implements net.Conn.
 func (c *conn) LocalAddr() net.Addr { return net.TCPAddrFromAddrPort(c.local) }
 

@@ -39,6 +39,34 @@ func checkQueued(t testing.TB, j *journal.Journal, want ...fsm.Change) {
 	}
 }
 
+func TestSessionReportsAnUnreachableMachineOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, j := loneSession(t, testConfig(), func() {})
+		s.WatchMachine(func() time.Duration {
+			t.Error("the kernel was asked although a PING is not overdue")
+			return 0
+		})
+		s.addSilence(unreachableAfter-time.Second, time.Hour)
+		silence := unreachableAfter - 1
+		s.WatchMachine(func() time.Duration { return silence })
+		s.addSilence(time.Minute, time.Hour)
+		checkQueued(t, j, fsm.OpenSession(nsqdInfo(1)))
+
+		silence++
+		since := time.Now().Add(-silence).UnixMilli()
+		s.addSilence(time.Second, time.Hour)
+		silence += time.Second
+		s.addSilence(time.Second, time.Hour)
+		s.reopen(1)
+		s.addSilence(time.Hour, time.Hour)
+		silence = 0
+		s.addSilence(time.Second, time.Hour)
+		checkQueued(t, j, fsm.OpenSession(nsqdInfo(1)), fsm.SetActive(1, true).UnreachableSince(since),
+			fsm.OpenSession(nsqdInfo(1)), fsm.SetActive(3, true).UnreachableSince(since),
+			fsm.SetActive(3, false).UnreachableSince(since), fsm.SetActive(3, false))
+	})
+}
+
 func TestSessionQueuesItsChangesInOrder(t *testing.T) {
 	s, j := loneSession(t, testConfig(), func() {})
 	register(t, s, "topic", "channel")

@@ -15,6 +15,8 @@ import (
 // result omits nsqds that an operator has drained. connectedNsqds lists the current nsqds, and
 // idleTopics lists the topics that no nsqd has registered. The second result is true if the history
 // is full, in which case the list may be incomplete.
+//
+// A current nsqd counts as gone if its machine responds to no replica.
 func goneNsqds(state *fsm.State, connectedNsqds []fsm.ProducerRow, idleTopics map[string]bool, now time.Time) (
 	gone []findings.GoneNsqd, more bool,
 ) {
@@ -31,6 +33,7 @@ func goneNsqds(state *fsm.State, connectedNsqds []fsm.ProducerRow, idleTopics ma
 			left[r.Producer] = r
 		}
 	}
+	lastSeen := make(map[history.Producer]time.Time)
 	lastHolder := make(map[history.Producer][]string)
 	for topic, last := range newest(state.History(history.Filter{Kind: history.TopicIdle})) {
 		if idleTopics[topic] {
@@ -45,9 +48,17 @@ func goneNsqds(state *fsm.State, connectedNsqds []fsm.ProducerRow, idleTopics ma
 		more = more || (len(records) >= history.Kept && now.Sub(records[0].Time) < findings.GoneFor)
 		for _, r := range records {
 			note(r)
+			lastSeen[r.Producer] = later(lastSeen[r.Producer], r.LastSignOfLife())
 		}
 	}
-	if len(left) == 0 {
+	for _, n := range connectedNsqds {
+		if producer := history.Producer(n.Producer()); n.UnreachableSince != 0 && n.Drained == nil {
+			// The time is by a replica's clock, which may be ahead. Another replica may have seen the nsqd stop since.
+			at := later(lastSeen[producer], history.At(min(n.UnreachableSince, now.UnixMilli())))
+			gone = append(gone, findings.GoneNsqd{Name: producer.String(), At: at, IsListed: true})
+		}
+	}
+	if len(left)+len(gone) == 0 {
 		return nil, more
 	}
 
@@ -63,13 +74,16 @@ func goneNsqds(state *fsm.State, connectedNsqds []fsm.ProducerRow, idleTopics ma
 			continue
 		}
 		slices.Sort(topics)
-		gone = append(gone, findings.GoneNsqd{Name: producer.String(), At: r.Time, Topics: topics})
+		at := cmp.Or(lastSeen[producer], r.Time)
+		gone = append(gone, findings.GoneNsqd{Name: producer.String(), At: at, Topics: topics})
 	}
 	slices.SortFunc(gone, func(a, b findings.GoneNsqd) int {
 		return cmp.Or(b.At.Compare(a.At), cmp.Compare(a.Name, b.Name))
 	})
 	return gone, more
 }
+
+func later(a, b time.Time) time.Time { return slices.MaxFunc([]time.Time{a, b}, time.Time.Compare) }
 
 // retirements returns the log index at which each nsqd was last drained. The result omits nsqds
 // that were undrained afterwards.

@@ -43,13 +43,19 @@ func (p *program) retireOffline(ctx context.Context) error {
 	if err := cmp.Or(requireWhole(p.client), err); err != nil {
 		return err
 	}
-	// The finding outlasts an nsqd's return by a few seconds.
+	// The finding outlasts an nsqd's return by a few seconds, and also names unreachable nsqds that are still listed.
 	connected, _ := p.client.Nsqds(ctx)
 	isBack := make(map[string]bool)
 	for _, n := range connected {
 		isBack[client.RegisteredProducer(n).DisplayName()] = true
 	}
-	offline = slices.DeleteFunc(offline, func(n api.OfflineNsqd) bool { return isBack[n.Producer] })
+	offline = slices.DeleteFunc(offline, func(n api.OfflineNsqd) bool {
+		if isBack[n.Producer] {
+			p.out.Note("%s is in lookups, so it is not retired; if its machine is off, try again in a few minutes",
+				n.Producer)
+		}
+		return isBack[n.Producer]
+	})
 	err = client.ForEach(ctx, p.out, "retiring nsqds", offline, func(ctx context.Context, n api.OfflineNsqd) error {
 		return p.postDrain(ctx, n.Producer, "")
 	})

@@ -73,7 +73,8 @@ func TestRetireOfflineSendsNothingForAConnectedNsqd(t *testing.T) {
 		"GET /cluster/status": offlineStatus(`,"offline":[{"producer":"n1:4150"}]`),
 		"GET /cluster/nsqds":  ok(`{"nsqds":[{"broadcast_address":"n1","tcp_port":4150}]}`),
 	})
-	lookupctl(t, a, "drain", "--offline").want(t, 0, "no nsqd is offline\n", "")
+	lookupctl(t, a, "drain", "--offline").want(t, 0, "no nsqd is offline\n",
+		"n1:4150 is in lookups, so it is not retired; if its machine is off, try again in a few minutes\n")
 	if posts := a.asked(http.MethodPost); len(posts) > 0 {
 		t.Errorf("posted %q", posts)
 	}

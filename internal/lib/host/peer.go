@@ -20,6 +20,13 @@ func PeerClosed(c net.Conn) bool {
 	return peer.Closed
 }
 
+// PeerSilence returns for how long the peer's machine has sent nothing on c, not even a response to a keepalive
+// probe. It returns 0 if the kernel cannot tell.
+func PeerSilence(c net.Conn) time.Duration {
+	peer, _ := peerOf(c)
+	return peer.Silence
+}
+
 // AwaitDelivery reports whether the peer acknowledges everything that was written to c, within the
 // limit and before ctx is canceled. known is false if the kernel cannot tell.
 //
@@ -45,7 +52,12 @@ func peerOf(c net.Conn) (peer platform.Peer, known bool) {
 		return peerOf(socket.NetConn())
 	case SendQueuer:
 		unacked, reset := socket.SendQueue()
-		return platform.Peer{Closed: reset || socket.PeerClosed(), Reset: reset, Pending: unacked > 0}, true
+		return platform.Peer{
+			Closed:  reset || socket.PeerClosed(),
+			Reset:   reset,
+			Pending: unacked > 0,
+			Silence: socket.PeerSilence(),
+		}, true
 	case syscall.Conn:
 		return platform.PeerOf(socket)
 	}

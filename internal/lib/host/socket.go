@@ -27,6 +27,8 @@ type SendQueuer interface {
 	SendQueue() (unacked int, reset bool)
 	// PeerClosed reports whether the peer's FIN has arrived.
 	PeerClosed() bool
+	// PeerSilence returns the time since the last packet from the peer arrived.
+	PeerSilence() time.Duration
 }
 
 // Unacked returns the number of bytes written to c that the peer has not acknowledged. The result is 0 if that

@@ -1,5 +1,7 @@
 package platform
 
+import "time"
+
 // Peer is what the kernel knows about the other end of a TCP connection.
 type Peer struct {
 	// Closed is set if the peer sends no more, even if some of its data is still unread.
@@ -8,4 +10,6 @@ type Peer struct {
 	Reset bool
 	// Pending is set if the peer has not acknowledged everything that was written.
 	Pending bool
+	// Silence is the time since the peer last sent data or an acknowledgment.
+	Silence time.Duration
 }

@@ -2,6 +2,7 @@ package platform
 
 import (
 	"syscall"
+	"time"
 
 	"golang.org/x/sys/unix"
 )
@@ -41,5 +42,6 @@ func peerIn(info *unix.TCPInfo) Peer {
 		Closed:  info.State == tcpCloseWait || info.State == tcpClose,
 		Reset:   info.State == tcpClose,
 		Pending: info.Unacked > 0 || info.Notsent_bytes > 0,
+		Silence: time.Duration(min(info.Last_data_recv, info.Last_ack_recv)) * time.Millisecond,
 	}
 }

@@ -2,6 +2,7 @@ package platform
 
 import (
 	"testing"
+	"time"
 
 	"golang.org/x/sys/unix"
 )
@@ -16,6 +17,7 @@ func TestPeerIn(t *testing.T) {
 		"and the peer closed": {unix.TCPInfo{State: tcpCloseWait}, Peer{Closed: true}},
 		"sent":                {unix.TCPInfo{State: established, Unacked: 1}, Peer{Pending: true}},
 		"not sent":            {unix.TCPInfo{State: established, Notsent_bytes: 1}, Peer{Pending: true}},
+		"idle":                {unix.TCPInfo{Last_data_recv: 9000, Last_ack_recv: 1000}, Peer{Silence: time.Second}},
 		"reset":               {unix.TCPInfo{State: tcpClose}, Peer{Closed: true, Reset: true}},
 	} {
 		if got := peerIn(&c.info); got != c.want {
