@@ -122,7 +122,8 @@ func (s *Server) showQueueMetrics(_ http.ResponseWriter, r *http.Request) respon
 		family(blocked, "Depth on the nsqds where something stops delivery, by cause.", func(t api.TopicQueues) {
 			write := func(channel string, obstacles []api.Obstacle) {
 				for _, o := range obstacles {
-					_, _ = fmt.Fprintf(out, "%s{topic=%q,channel=%q,cause=%q} %d\n", blocked, t.Topic, channel, o.Cause, o.Depth)
+					_, _ = fmt.Fprintf(out, "%s{topic=%q,channel=%q,cause=%q} %d\n",
+						blocked, t.Topic, channel, o.Cause, o.Depth)
 				}
 			}
 			write("", t.Obstacles)

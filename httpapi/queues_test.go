@@ -34,7 +34,8 @@ func TestQueueMetrics(t *testing.T) {
 		return slices.Values(topics), nil
 	}})
 	_, body := ask(s, queueMetricsPath, "")
-	samples := slices.DeleteFunc(strings.SplitAfter(body, "\n"), func(l string) bool { return strings.HasPrefix(l, "#") })
+	isComment := func(line string) bool { return strings.HasPrefix(line, "#") }
+	samples := slices.DeleteFunc(strings.SplitAfter(body, "\n"), isComment)
 	const want = `raftlookupd_topic_depth{topic="t"} 2
 raftlookupd_topic_paused{topic="t"} 1
 raftlookupd_topic_unanswered_nsqds{topic="away"} 1

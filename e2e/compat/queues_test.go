@@ -19,7 +19,8 @@ func hasQueues(get func(into any) error, want ...string) error {
 	var got []string
 	for _, t := range q.Topics {
 		for _, c := range t.Channels {
-			line := fmt.Sprintf("%s: %d waiting, %d deferred, %d consumers", c.Channel, c.Depth, c.Deferred, c.Consumers)
+			line := fmt.Sprintf("%s: %d waiting, %d deferred, %d consumers",
+				c.Channel, c.Depth, c.Deferred, c.Consumers)
 			for _, o := range c.Obstacles {
 				line += fmt.Sprintf(", %s on %d", o.Cause, o.Nsqds)
 			}

@@ -148,7 +148,7 @@ func (c *Collector) offline(state *fsm.State) map[fsm.ProducerKey]*nsqd {
 			info := fsm.ProducerInfo{
 				BroadcastAddress: k.Address,
 				TCPPort:          k.Port,
-				HTTPPort:         cmp.Or(r.Nsqd.HTTPPort, k.Port), // The history may have forgotten the departure itself.
+				HTTPPort:         cmp.Or(r.Nsqd.HTTPPort, k.Port), // The departure may have been forgotten.
 				Hostname:         r.Nsqd.Hostname,
 				RemoteAddress:    r.Address,
 			}

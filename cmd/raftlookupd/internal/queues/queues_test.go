@@ -31,7 +31,8 @@ func roundOf(t *testing.T, topics ...string) *round {
 		if err := json.Unmarshal([]byte("{"+fields+"}"), &topic); err != nil {
 			t.Fatal(err)
 		}
-		r.nsqds = append(r.nsqds, &nsqd{session: reach.Session{Nsqd: fsm.ProducerInfo{Hostname: string(rune('a' + i))}}})
+		info := fsm.ProducerInfo{Hostname: string(rune('a' + i))}
+		r.nsqds = append(r.nsqds, &nsqd{session: reach.Session{Nsqd: info}})
 		r.holders["t"] = append(r.holders["t"], holder{&topic, i})
 	}
 	return r
@@ -101,7 +102,8 @@ func TestTotals(t *testing.T) {
 	for i := range 250 {
 		own = append(own, fmt.Sprintf(`"channels":[{"channel_name":"host%d"}]`, i))
 	}
-	if topic := newView(roundOf(t, own...), []string{"t"}, nil, hostnameOf).topic("t"); topic.Channels[0].ByNsqd != nil {
+	topic = newView(roundOf(t, own...), []string{"t"}, nil, hostnameOf).topic("t")
+	if topic.Channels[0].ByNsqd != nil {
 		t.Error("a channel for each nsqd makes the rows grow with the square of the fleet")
 	}
 }
@@ -141,7 +143,8 @@ func TestUnusableResponses(t *testing.T) {
 		cause      api.Silence
 		wantReason string
 	}{
-		"a name with markup": {200, `{"start_time":1,"topics":[{"topic_name":"<b>"}]}`, 0, api.NsqdFailed, "invalid topic"},
+		"a name with markup": {200, `{"start_time":1,"topics":[{"topic_name":"<b>"}]}`, 0,
+			api.NsqdFailed, "invalid topic"},
 		"too many topics": {200, `{"topics":[` + strings.Repeat(`{"topic_name":"t"},`, maxNsqdRows+1), 0,
 			api.NsqdFailed, "too large"},
 		"no room":         {200, good, maxRows, api.NsqdFailed, "too many counts"},

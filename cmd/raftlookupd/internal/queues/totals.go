@@ -34,7 +34,8 @@ type view struct {
 }
 
 func newView(r *round, named []string, visible func(string) bool, nameOf func(fsm.ProducerInfo) string) *view {
-	v := &view{round: r, topics: slices.Clone(named), isNamed: len(named) > 0, seesAll: len(named) == 0 && visible == nil}
+	v := &view{round: r, topics: slices.Clone(named), isNamed: len(named) > 0}
+	v.seesAll = !v.isNamed && visible == nil
 	if !v.isNamed {
 		v.topics = slices.AppendSeq(r.state.TopicNames(), maps.Keys(r.holders))
 	}

@@ -55,7 +55,7 @@ type Session struct {
 	Opened time.Time
 	// SharesSource reports whether an nsqd with another hostname has connected from Source.
 	SharesSource func() bool
-	// SawStranger is set once another nsqd has responded at Source. The caller keeps it as long as the connection lasts.
+	// SawStranger is set once another nsqd has responded at Source. The caller keeps it for the whole session.
 	SawStranger *atomic.Bool
 }
 
