@@ -35,7 +35,7 @@ func TestRepairEndsItsPauseUnlessAChannelWouldLose(t *testing.T) {
 		"the lease is over":    {whilePaused(time.Unix(1, 0)), "", "unpause; may be paused: true"},
 
 		"finish": {
-			finish(Topic{Channels: []Channel{{"a"}}}, false), "", "b unpause; may be paused: false",
+			finish(Topic{Channels: []Channel{{Name: "a"}}}, false), "", "b unpause; may be paused: false",
 		},
 		"finish, and one fails": {finish(Topic{}, false), "b", "a b; may be paused: true"},
 		"finish a partial one":  {finish(Topic{}, true), "", "unpause; may be paused: false"},
