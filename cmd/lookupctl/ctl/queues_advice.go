@@ -60,7 +60,8 @@ func (q queueTotal) advise(o api.Obstacle) (advice string, commands []string) {
 		return unpauseAdvice, q.unpause(o, "/channel/unpause", q.Channel)
 	case api.NoChannel:
 		return "The first channel takes all the waiting messages. Start the consumer, or if there are several, " +
-			"name all their channels in one command:", []string{"lookupctl channel create " + shellNames(topic, "CHANNEL…")}
+				"name all their channels in one command:",
+			[]string{"lookupctl channel create " + shellNames(topic, "CHANNEL…")}
 	case api.NoConsumer:
 		const start = "Start its consumer, or check its topic, channel and lookupd addresses. "
 		if q.topic.Unanswered > 0 {

@@ -155,7 +155,8 @@ func TestQueuesAdvice(t *testing.T) {
 			[]string{"//n7:4151/channel/unpause"}, []string{"likewise"},
 		},
 		"a deleted channel is missing nowhere": {
-			changed(ordersQueues(), func(t *api.TopicQueues) { t.Channels[3].Obstacles = nil }), nil, []string{"missing"},
+			changed(ordersQueues(), func(t *api.TopicQueues) { t.Channels[3].Obstacles = nil }),
+			nil, []string{"missing"},
 		},
 		"no channel": {
 			changed(healthy, func(t *api.TopicQueues) {

@@ -114,6 +114,6 @@ func (r *Report) noteBacklogs(backlogs []backlog, kind, headline, noun, why stri
 		Topics:   topics,
 		What:     fmt.Sprintf(headline, findings.Count(len(names), noun)) + ": " + output.Abbreviate(names, maxNames),
 		Why:      why,
-		Do:       "if this is not intended, see each nsqd and what to do: `lookupctl queues " + diag.Quote(topics[0]) + "`",
+		Do:       "unless this is intended, see what to do: `lookupctl queues " + diag.Quote(topics[0]) + "`",
 	})
 }

@@ -15,7 +15,7 @@ func (c *Client) Queues(ctx context.Context, topic string) (api.Queues, error) {
 		r.Reason = "this replica runs 1.5 or an earlier release, which cannot show queues; upgrade it, " +
 			"choose another with --addr, or use nsqadmin"
 		if c.IsNsqlookupd(ctx, r.base) {
-			r.Reason = "this is nsqlookupd, which cannot show queues; give --addr a raftlookupd replica, or use nsqadmin"
+			r.Reason = "this is nsqlookupd, which cannot show queues; give --addr a replica, or use nsqadmin"
 		}
 		return queues, r
 	}
