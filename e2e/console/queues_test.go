@@ -72,7 +72,9 @@ func TestQueues(t *testing.T) {
 	paused := delivering("orders", 150)
 	billing := &paused.Channels[0]
 	billing.Depth, billing.ByNsqd[149].Depth, billing.ByNsqd[149].Paused = 1731, 1731, true
-	billing.Obstacles = []api.Obstacle{{Cause: api.ChannelPaused, Nsqds: 1, Depth: 1731, Summary: "paused on " + hostile}}
+	billing.Obstacles = []api.Obstacle{
+		{Cause: api.ChannelPaused, Nsqds: 1, Depth: 1731, Summary: "paused on " + hostile},
+	}
 	show(paused)
 	p.Shows("#delivery.warning", "billing: paused on <img src=x", "with 1,731 messages waiting")
 	p.Shows("#verdict.neutral", "Lookups return 1 nsqd")
@@ -112,7 +114,8 @@ func TestQueues(t *testing.T) {
 	poll(60_000)
 	p.Shows("#queues", "The queues are unknown")
 	p.Shows("#verdict.neutral", "Lookups return 1 nsqd")
-	p.Eval(`window.fetch = ((send) => (url, o) => url.startsWith("queues") ? new Promise(() => {}) : send(url, o))(fetch)`)
+	p.Eval(`window.fetch = ((send) => (url, o) =>
+		url.startsWith("queues") ? new Promise(() => {}) : send(url, o))(fetch)`)
 	p.Visit("#/topics/clicks")
 	if text := p.Text("#queues"); !strings.Contains(text, "Asking the nsqds") {
 		t.Errorf("before the response, the page shows %q", text)

@@ -126,7 +126,8 @@ func playNsqd(t *testing.T, c *harness.Cluster, number int, registrations []stri
 		"/info":                      fmt.Sprintf(`{"hostname":%[1]q,"broadcast_address":%[1]q}`, name),
 		"/config/broadcast_tcp_port": "4150",
 		"/stats": `{"topics":[{"topic_name":"orders","channels":[{"channel_name":"archive","depth":4,` +
-			`"in_flight_count":20,"client_count":1},{"channel_name":"orders-worker","client_count":2,` + worker + `}]}]}`,
+			`"in_flight_count":20,"client_count":1},` +
+			`{"channel_name":"orders-worker","client_count":2,` + worker + `}]}]}`,
 	} {
 		routes.HandleFunc(path, func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, body) })
 	}
