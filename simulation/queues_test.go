@@ -15,6 +15,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/simulation"
 	"github.com/raftlookupd/raftlookupd/testkit/nsqdconn"
+	"github.com/raftlookupd/raftlookupd/testkit/simnet"
 )
 
 // expectQueues checks each topic's own depth at the first replica, with a + if it is a lower bound, and the nsqds that
@@ -111,6 +112,26 @@ func TestQueues(t *testing.T) {
 			time.Sleep(time.Second)
 			s.Must(s.c[0].Post("/topic/delete?topic=orders"))
 			s.expectQueues("", "orders:10")
+			s.expectQueues("?topic=orders", "orders:10")
+		},
+		"a deleted topic that another nsqd has created since": func(s *site) {
+			s.publish()
+			time.Sleep(time.Second)
+			s.Must(s.c[0].Post("/topic/delete?topic=orders"))
+			s.startWith("new", "orders")
+			s.expectQueues("?topic=orders", "orders:11")
+		},
+		"a deleted topic on a hung nsqd": func(s *site) {
+			s.publish()
+			time.Sleep(time.Second)
+			s.Must(s.c[0].Post("/topic/delete?topic=orders"))
+			countRequests(s.nsqd, time.Hour)
+			s.expectQueues("?topic=orders", "orders:0+, nsqd:4151 timed_out")
+		},
+		"while the replica's name server is silent": func(s *site) {
+			s.publish()
+			time.Sleep(time.Second)
+			s.c[0].Machine.SetDNS(simnet.DNSSilent)
 			s.expectQueues("?topic=orders", "orders:10")
 		},
 		"without a quorum, and with an nsqd of another replica": func(s *site) {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/raftlookupd/raftlookupd/cmd/raftlookupd/internal/reach"
 	"github.com/raftlookupd/raftlookupd/fsm"
+	"github.com/raftlookupd/raftlookupd/internal/history"
 	"github.com/raftlookupd/raftlookupd/internal/lib/await"
 	"github.com/raftlookupd/raftlookupd/internal/nsqdapi"
 )
@@ -43,6 +44,8 @@ type round struct {
 
 	state *fsm.State
 	nsqds []*nsqd
+	// deleted holds the durable topics whose deletion the history remembers, and AllTopics if all were deleted at once.
+	deleted map[string]bool
 	// holders has the responses by topic, in the order of nsqds.
 	holders map[string][]holder
 }
@@ -53,12 +56,26 @@ type holder struct {
 	nsqd int
 }
 
+// mayHave reports whether an nsqd may have a topic. A deletion in the registry alone leaves the topic on nsqds for
+// which the registry does not list it.
+func (r *round) mayHave(n *nsqd, topic string) bool {
+	return n.has(topic) || (n.link != nil && (r.deleted[topic] || r.deleted[fsm.AllTopics]))
+}
+
+func deletedTopics(state *fsm.State) map[string]bool {
+	deleted := make(map[string]bool)
+	for _, r := range state.History(history.Filter{Kind: history.TopicDeleted}) {
+		deleted[r.Topic] = !fsm.IsEphemeral(r.Topic) // These are deleted whenever their last consumer leaves.
+	}
+	return deleted
+}
+
 // run calls all nsqds at once, so that hung ones cost no more together than alone.
 func (c *Collector) run(ctx context.Context, r *round, state *fsm.State) {
-	r.state, r.nsqds = state, c.fleet(state)
-	// If the registry knows no nsqd of the topic, it may have been deleted there and live on in any nsqd.
+	r.state, r.nsqds, r.deleted = state, c.fleet(state), deletedTopics(state)
+	// If the registry knows no nsqd of the topic, the history may have forgotten its deletion.
 	if r.topic != "" && slices.ContainsFunc(r.nsqds, func(n *nsqd) bool { return n.has(r.topic) }) {
-		r.nsqds = slices.DeleteFunc(r.nsqds, func(n *nsqd) bool { return !n.has(r.topic) })
+		r.nsqds = slices.DeleteFunc(r.nsqds, func(n *nsqd) bool { return !r.mayHave(n, r.topic) })
 	}
 	ctx, cancel := context.WithTimeout(ctx, longestRound)
 	defer cancel()

@@ -50,7 +50,8 @@ func newView(r *round, named []string, visible func(string) bool, nameOf func(fs
 func (v *view) unanswered() []api.UnansweredNsqd {
 	all := []api.UnansweredNsqd{}
 	for i, n := range v.nsqds {
-		if n.err != nil && (v.seesAll || slices.ContainsFunc(v.topics, n.has)) {
+		mayHave := func(topic string) bool { return v.mayHave(n, topic) }
+		if n.err != nil && (v.seesAll || slices.ContainsFunc(v.topics, mayHave)) {
 			cause, reason := explain(n.err)
 			all = append(all, api.UnansweredNsqd{Node: v.nodes[i], Cause: cause, Reason: reason})
 		}
@@ -78,7 +79,7 @@ func (v *view) totals(yield func(api.TopicQueues) bool) {
 	for _, name := range v.topics {
 		t := v.topic(name)
 		for _, n := range silent {
-			if n.has(name) {
+			if v.mayHave(n, name) {
 				t.Unanswered++
 			}
 		}

@@ -28,6 +28,8 @@ const (
 	requestTime = 5 * time.Second
 	// briefProbeTime is that of a probe if the broadcast address may be called instead. A NAT may drop the request.
 	briefProbeTime = time.Second
+	// resolveTime is how long DNS may take. It leaves a request for the queues time to try the source instead.
+	resolveTime = time.Second
 	// probes is how many connections in a row must lead to an nsqd, to show that no load balancer is in between.
 	probes = 8
 )
@@ -118,7 +120,9 @@ func (r Rule) identify(ctx context.Context, s Session, onlyAt netip.Addr) (nsqda
 // its broadcast address leads elsewhere, that machine must prove to be no NAT or load balancer, whose ports lead to
 // other nsqds.
 func (r Rule) locate(ctx context.Context, s Session) (netip.Addr, error) {
-	ips := hostaddr.LookUp(ctx, r.Host, s.Nsqd.BroadcastAddress)
+	resolving, cancel := context.WithTimeout(ctx, resolveTime)
+	defer cancel()
+	ips := hostaddr.LookUp(resolving, r.Host, s.Nsqd.BroadcastAddress)
 	if slices.ContainsFunc(ips, func(ip netip.Addr) bool { return ip.WithZone("") == s.Source.WithZone("") }) {
 		return s.Source, nil
 	}
