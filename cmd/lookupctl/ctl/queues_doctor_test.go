@@ -29,12 +29,16 @@ func TestDoctorNotesBacklogs(t *testing.T) {
 		"backlogs": {okJSON(queuesOf(pausedTopic("clicks", 1), ordersQueues())), []string{
 			"NOTE         messages are waiting in 2 paused queues: orders/billing (731), topic clicks (162)\n",
 			" queues orders`\n  Kind       queue_paused\n",
-			"NOTE         messages are waiting in 1 channel without a consumer: orders/audit (30)\n",
+			"NOTE         messages are waiting in 1 queue without a consumer: orders/audit (30)\n",
 			"0 warnings, 2 notes", "; the queues.",
 		}, []string{"Not checked: the queues"}},
+		"a topic without a channel": {okJSON(queuesOf(api.TopicQueues{
+			Topic:     "t",
+			Obstacles: []api.Obstacle{obstacle(api.NoChannel, 1, 7, "")},
+		})), []string{"1 queue without a consumer: topic t (7)\n"}, nil},
 		"empty or ephemeral": {okJSON(queuesOf(harmless)), []string{"; the queues."}, []string{"NOTE"}},
 		"a large fleet": {okJSON(fleet), []string{
-			"1000 channels without a consumer: t999/c (1000), ", "t995/c (996), and 995 more\n",
+			"1000 queues without a consumer: t999/c (1000), ", "t995/c (996), and 995 more\n",
 			"Not checked: the queues on n0:4151, ", "n4:4151, and 995 more;",
 		}, nil},
 		"an earlier release": {nil, []string{"Not checked: the queues, because"}, []string{"; the queues."}},

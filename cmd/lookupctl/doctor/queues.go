@@ -57,6 +57,9 @@ func (r *Report) addQueues(queues api.Queues) {
 		if depth := depthBehind(t.Obstacles, api.TopicPaused); depth > 0 {
 			paused = append(paused, backlog{t.Topic, "topic " + t.Topic, depth})
 		}
+		if depth := depthBehind(t.Obstacles, api.NoChannel); depth > 0 && !topology.IsEphemeral(t.Topic) {
+			unread = append(unread, backlog{t.Topic, "topic " + t.Topic, depth})
+		}
 		for _, c := range t.Channels {
 			if topology.IsEphemeral(c.Channel) {
 				continue
@@ -71,8 +74,8 @@ func (r *Report) addQueues(queues api.Queues) {
 	}
 	r.noteBacklogs(paused, kindQueuePaused, "messages are waiting in %s", "paused queue",
 		"a paused topic or channel delivers nothing, and fills the nsqds' disks")
-	r.noteBacklogs(unread, kindQueueUnread, "messages are waiting in %s without a consumer", "channel",
-		"that is normal between the runs of a batch consumer; a channel that nobody reads fills the nsqds' disks")
+	r.noteBacklogs(unread, kindQueueUnread, "messages are waiting in %s without a consumer", "queue",
+		"that is normal between the runs of a batch consumer; a queue that nobody reads fills the nsqds' disks")
 	r.Steps = append(r.Steps, "the queues")
 	var silent []string
 	for _, n := range queues.Unanswered {
