@@ -83,13 +83,17 @@ func (p *program) deleteCommand(cmd *cobra.Command) *cobra.Command {
 func (p *program) deleteFromRegistry(ctx context.Context, d deletion) error {
 	err := p.requireNames(ctx, d)
 	if errors.As(err, new(absentError)) && len(d.channels) == 0 {
-		if !d.skipNsqds && p.isLeftOnNsqds(ctx, d.topic) {
+		if !d.skipNsqds && p.isReported(ctx, diag.TopicDeleted, d.topic) {
 			return fmt.Errorf("topic %s is deleted in the registry, but still exists on nsqds; "+
 				"pass --from-nsqds to delete it there too, with its messages", d.topic)
 		}
 		p.out.Warn(err.Error())
 		return p.out.Show(d.changed(d.names()[0]), func(*output.Page) {})
 	} else if err != nil {
+		if !d.skipNsqds && p.isReported(ctx, diag.ChannelDeleted, d.topic) {
+			return fmt.Errorf("%w; nsqds still have a deleted channel of this topic, so to delete that one with its "+
+				"messages, pass --from-nsqds", err)
+		}
 		return err
 	}
 	holders, unknown := p.holdersOf(ctx, d)
@@ -112,11 +116,11 @@ func (p *program) deleteFromRegistry(ctx context.Context, d deletion) error {
 	return nil
 }
 
-// isLeftOnNsqds reports whether the replicas have found a topic that the registry lacks on an nsqd.
-func (p *program) isLeftOnNsqds(ctx context.Context, topic string) bool {
+// isReported reports whether the replicas have a finding of some kind about a topic.
+func (p *program) isReported(ctx context.Context, kind, topic string) bool {
 	s, err := p.client.Status(ctx) // nsqlookupd has none.
 	return err == nil && slices.ContainsFunc(s.Findings, func(f api.Finding) bool {
-		return f.Kind == diag.TopicDeleted && slices.Contains(f.Topics, topic)
+		return f.Kind == kind && slices.Contains(f.Topics, topic)
 	})
 }
 

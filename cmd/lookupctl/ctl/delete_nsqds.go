@@ -13,6 +13,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/output"
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/topology"
 	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/diag"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 )
 
@@ -74,7 +75,11 @@ func (p *program) registeredNames(ctx context.Context, d deletion) ([]api.Regist
 // printPlan goes to standard error, which leaves the output to the result.
 func (p *program) printPlan(ctx context.Context, d deletion, plan nsqds.Deletion, registered []api.RegistryName) {
 	found := slices.Clone(registered)
+	var withoutChannel []nsqds.Nsqd
 	for _, s := range plan.Sites {
+		if s.LosesLastChannel {
+			withoutChannel = append(withoutChannel, s.Nsqd)
+		}
 		for _, q := range s.Queues {
 			found = append(found, q.RegistryName)
 			p.out.Note("%s on %s: %s, %s", q.RegistryName, s.Nsqd.DisplayName(), countMessages(q),
@@ -83,6 +88,10 @@ func (p *program) printPlan(ctx context.Context, d deletion, plan nsqds.Deletion
 		if s.Err != nil {
 			p.out.Warn(fmt.Sprintf("cannot ask %s: %v%s", s.Nsqd.DisplayName(), s.Err, nsqds.Advice(s.Err)))
 		}
+	}
+	if withoutChannel != nil {
+		p.out.Warn(fmt.Sprintf("this leaves topic %s without a channel on %s, where new messages then pile up; "+
+			"stop its publishers, unless another consumer is coming", d.topic, listNsqds(withoutChannel)))
 	}
 	for _, name := range d.names() {
 		if !slices.Contains(found, name) { // This is no error, so that the command can be repeated.
@@ -215,6 +224,7 @@ func (p *program) mayBeOffline(ctx context.Context) string {
 	if slices.Sort(offline); len(offline) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("offline nsqds may have it (%s), so wait until they are back, or retire them with `%s`",
-		output.Abbreviate(slices.Compact(offline), maxNsqdsListed), p.pastable("lookupctl drain --offline"))
+	return fmt.Sprintf("offline nsqds may have it (%s), so wait until they are back, or retire each that is gone "+
+		"for good, as in `%s`", output.Abbreviate(slices.Compact(offline), maxNsqdsListed),
+		p.pastable("lookupctl drain "+diag.Quote(offline[0])))
 }

@@ -146,6 +146,11 @@ func TestDelete(t *testing.T) {
 		{"a leftover", "topic delete t", leftover, 1, "", "still exists on nsqds"},
 		{"a leftover, skipped", "topic delete t --skip-nsqds", leftover, 0, "", "does not exist"},
 		{"another leftover", "topic delete u", leftover, 0, "", "does not exist"},
+		{"a leftover channel", "channel delete t a", func(s site) {
+			delete(s.registry, "a")
+			s.replica.set("GET /cluster/status", ok(`{"id":"1","name":"r1","summary":{"title":"-"},`+
+				`"findings":[{"kind":"deleted_channel","topics":["t"]}]}`))
+		}, 1, "", "pass --from-nsqds"},
 		{"cannot tell", "topic delete t", onReplica("GET /nodes", denied), 1, "", "cannot tell"},
 		{"hidden", "channel delete t a", hidden, 1, "", "cannot tell"},
 		{"a typo", "channel delete t a typo --skip-nsqds", nil, 1, "", "has no channel typo"},
@@ -165,6 +170,7 @@ func TestDelete(t *testing.T) {
 		{"a topic", "topic delete t --from-nsqds", nil, 0, "registry:t nsqd:t", "with 1161 messages"},
 		{"JSON", retire + " -o json", nil, 0, both, `"nsqds":["NSQD"],"messages":60}`},
 		{"dry", retire + " --dry-run", nil, 0, "", "would delete channel a of topic t from the registry and 1 nsqd"},
+		{"the last channels", retire + " b ab --dry-run", nil, 0, "", "leaves topic t without a channel on NSQD"},
 		{"a crash", retire, func(s site) { s.queues["a"] = `"depth":-3,"backend_depth":-3` },
 			0, both, "with at least 1 message"},
 
@@ -192,6 +198,7 @@ func TestDelete(t *testing.T) {
 			1, "registry:t nsqd:t", ":2 may still have it"},
 		{"a failed deletion", retire, onNsqd("POST /channel/delete", broken), 1, "registry:a", "may still have it"},
 		{"an offline nsqd", retire, offline, 1, both, "offline nsqds may have it (n2:4150)"},
+		{"only that one is to be retired", retire, offline, 1, both, "drain n2:4150`"},
 		{"offline, dry", retire + " --dry-run", offline, 0, "", "offline nsqds may have it"},
 		{"one that just left", retire, onReplica(missingRoute, ok(`{"nsqds":[],"just_left":["n2:4150"]}`)),
 			1, both, "(n2:4150)"},
@@ -224,6 +231,13 @@ func TestDelete(t *testing.T) {
 			1, both, "has just been created on NSQD"},
 		{"registered again", retire, func(s site) { s.after(s.nsqd, func() { s.registry["a"] = "" }) },
 			1, both, "the registry has channel a of topic t again"},
+		{"on an nsqd that has just created the topic", retire, func(s site) {
+			host, port, _ := strings.Cut(s.nsqd.host(), ":")
+			s.replica.set("GET /nodes", ok(`{"producers":[{"broadcast_address":"`+host+`","tcp_port":4150,"http_port":`+
+				port+`}]}`))
+			clear(s.queues)
+			s.after(s.replica, func() { s.queues[""], s.queues["a"] = `"depth":0`, `"depth":1` })
+		}, 1, "registry:a", "has just been created on NSQD"},
 		{"not in the plan", retire + " c", func(s site) { s.after(s.replica, func() { s.queues["c"] = `"depth":1` }) },
 			1, both, "channel c of topic t has just been created"},
 	} {

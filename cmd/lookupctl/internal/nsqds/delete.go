@@ -26,6 +26,8 @@ type Site struct {
 	// isOptional is set if the nsqd need not respond, because it should have none of the names.
 	isOptional bool
 	Queues     []Queue
+	// LosesLastChannel is set if the topic would stay there without any channel.
+	LosesLastChannel bool
 	// OtherLookupds holds the lookupds that the nsqd registers with besides this cluster, as it does in a trial.
 	OtherLookupds []string
 	// Err is the reason why the nsqd could not be asked, or why it may have more than Queues.
@@ -53,7 +55,7 @@ func (f *Fleet) PlanDeletion(ctx context.Context, topic string, channels []strin
 		return Deletion{}, err
 	}
 	d := Deletion{Topic: topic, Channels: channels}
-	// While the topic is listed on some nsqds, the registry knows that the others have none of its channels.
+	// While the topic is listed on some nsqds, the others have it only after an unfinished deletion of the topic itself.
 	isTopicListed := len(channels) > 0 && len(WithTopic(directory.Listed, topic)) > 0
 	for _, n := range directory.Listed {
 		isListed := len(WithTopic([]Nsqd{n}, topic)) > 0
@@ -63,15 +65,16 @@ func (f *Fleet) PlanDeletion(ctx context.Context, topic string, channels []strin
 		d.Sites = append(d.Sites, Site{Nsqd: n})
 	}
 	d.Sites = f.eachSite(ctx, "asking nsqds", d.Sites, func(s *Site) {
-		if s.Queues, s.Err = f.queuesOn(ctx, d, s.Nsqd); len(s.Queues) > 0 {
+		topic, err := f.topicOn(ctx, d, s.Nsqd)
+		if s.Queues, s.Err = d.queuesIn(topic), err; len(s.Queues) > 0 {
+			s.LosesLastChannel = len(channels) > 0 && len(s.Queues) == len(topic.Channels)
 			s.Err = f.retry(ctx, func() (err error) {
 				s.OtherLookupds, err = f.otherLookupds(ctx, s.Nsqd)
 				return err
 			})
-		} else if s.isOptional {
-			s.Err = nil
 		}
 	})
+	d.Sites = slices.DeleteFunc(d.Sites, func(s Site) bool { return s.isOptional && s.Err != nil && s.Queues == nil })
 	return d, ctx.Err()
 }
 
@@ -84,9 +87,9 @@ func (f *Fleet) Delete(ctx context.Context, d Deletion, evicts bool) []Site {
 			return
 		}
 		// The registry's change has taken time, in which the address may have passed to another nsqd.
-		var current []Queue
-		current, s.Err = f.queuesOn(ctx, d, s.Nsqd)
-		for _, q := range current {
+		var current *nsqdapi.Topic
+		current, s.Err = f.topicOn(ctx, d, s.Nsqd)
+		for _, q := range d.queuesIn(current) {
 			if !slices.ContainsFunc(planned, func(p Queue) bool { return p.RegistryName == q.RegistryName }) {
 				continue
 			}
@@ -111,9 +114,9 @@ func (f *Fleet) Delete(ctx context.Context, d Deletion, evicts bool) []Site {
 // repair may have created it since the plan was made.
 func (f *Fleet) Leftovers(ctx context.Context, d Deletion, deleted []Site) []Site {
 	sites := f.eachSite(ctx, "checking nsqds", deleted, func(s *Site) {
-		hadName := len(s.Queues) > 0
-		if s.Queues = nil; s.Err == nil && (hadName || s.IsListed) {
-			s.Queues, s.Err = f.queuesOn(ctx, d, s.Nsqd)
+		if s.Queues = nil; s.Err == nil {
+			topic, err := f.topicOn(ctx, d, s.Nsqd)
+			s.Queues, s.Err = d.queuesIn(topic), err
 		}
 	})
 	return slices.DeleteFunc(sites, func(s Site) bool { return s.Err == nil && len(s.Queues) == 0 })
@@ -133,8 +136,8 @@ func (f *Fleet) eachSite(ctx context.Context, stage string, sites []Site, do fun
 	return sites
 }
 
-// queuesOn checks who is at the nsqd's address, and returns what it has of the names.
-func (f *Fleet) queuesOn(ctx context.Context, d Deletion, n Nsqd) (queues []Queue, err error) {
+// topicOn checks who is at the nsqd's address, and returns the topic there, or nil if it has none.
+func (f *Fleet) topicOn(ctx context.Context, d Deletion, n Nsqd) (*nsqdapi.Topic, error) {
 	var topic nsqdapi.Topic
 	var exists bool
 	if err := f.retry(ctx, func() (err error) {
@@ -144,6 +147,14 @@ func (f *Fleet) queuesOn(ctx context.Context, d Deletion, n Nsqd) (queues []Queu
 		return err
 	}); err != nil || !exists {
 		return nil, err
+	}
+	return &topic, nil
+}
+
+// queuesIn returns what an nsqd's topic, which may be nil, has of the names.
+func (d Deletion) queuesIn(topic *nsqdapi.Topic) (queues []Queue) {
+	if topic == nil {
+		return nil
 	}
 	whole := Queue{Topic: d.Topic, Messages: topic.Messages(), HasUncounted: topic.HasUncounted()}
 	for _, c := range topic.Channels {
@@ -159,9 +170,9 @@ func (f *Fleet) queuesOn(ctx context.Context, d Deletion, n Nsqd) (queues []Queu
 		}
 	}
 	if len(d.Channels) == 0 {
-		return []Queue{whole}, nil
+		return []Queue{whole}
 	}
-	return queues, nil
+	return queues
 }
 
 // Add adds the counts of another queue.
