@@ -81,9 +81,10 @@ func TestChannelThatARebootingNsqdBroughtBack(t *testing.T) {
 		time.Sleep(findings.MissingFor + 15*time.Second)
 
 		out, err := c[0].Lookupctl("doctor")
-		if text := strings.Join(strings.Fields(out), " "); err != nil ||
-			!strings.Contains(text, "a deletion of orders/audit") ||
-			!strings.Contains(text, "channel create orders email") || strings.Contains(text, "create orders audit") {
+		warning, note, _ := strings.Cut(strings.Join(strings.Fields(out), " "), " NOTE ")
+		if err != nil || !strings.Contains(warning, "delete --from-nsqds orders audit") ||
+			!strings.Contains(note, "a deletion of orders/audit") ||
+			!strings.Contains(note, "channel create orders email") || strings.Contains(note, "create orders audit") {
 			w.Errorf("doctor: %v\n%s", err, out)
 		}
 	})
