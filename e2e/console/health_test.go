@@ -67,7 +67,7 @@ var faults = []struct {
 		level:       "warning",
 		headline:    "deleted",
 		safe:        "topic undelete orders",
-		destructive: "/topic/delete?topic=orders",
+		destructive: "topic delete --from-nsqds orders",
 	},
 	{
 		fault: func(f *findings.Facts) {
