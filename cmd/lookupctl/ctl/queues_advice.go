@@ -87,7 +87,8 @@ func isMissingSomewhere(c api.ChannelQueues) bool {
 	return slices.ContainsFunc(c.Obstacles, func(o api.Obstacle) bool { return o.Cause == api.ChannelMissing })
 }
 
-const unpauseAdvice = "Unless it was paused on purpose, unpause it in nsqadmin, or run:"
+const unpauseAdvice = "Unless it was paused on purpose, unpause it in nsqadmin or with curl. An nsqd that requires " +
+	"TLS responds with 403, and needs its HTTPS address and --cacert instead."
 
 // unpause returns a command for each of the first nsqds on which the queue is paused.
 func (q queueTotal) unpause(o api.Obstacle, path, channel string) (commands []string) {

@@ -104,7 +104,8 @@ Start its consumer, or check its topic, channel and lookupd addresses. If nobody
   lookupctl --addr http://a channel delete --from-nsqds --dry-run orders audit
 
 Channel billing: paused on 1 of 2 nsqds, with 731 messages waiting.
-Unless it was paused on purpose, unpause it in nsqadmin, or run:
+Unless it was paused on purpose, unpause it in nsqadmin or with curl. An nsqd that requires TLS responds with 403, `+
+		`and needs its HTTPS address and --cacert instead.
   curl -fsS -X POST 'http://[::1]:4151/channel/unpause?channel=billing&topic=orders'
 
 Channel fraud: missing on 1 of 2 nsqds.
