@@ -15,6 +15,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/diag"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
+	"github.com/raftlookupd/raftlookupd/internal/history"
 )
 
 // deleteFromNsqds makes a plan, prints it, and carries it out: first in the registry, so that neither a repair nor a
@@ -32,7 +33,8 @@ func (p *program) deleteFromNsqds(ctx context.Context, d deletion) error {
 	if err := requireWhole(p.client); err != nil && len(registered) == 0 && !slices.ContainsFunc(plan.Sites, isListed) {
 		return fmt.Errorf("cannot tell which nsqds still have it, so nothing was changed: %w", err)
 	}
-	p.printPlan(ctx, d, plan, registered)
+	p.printPlan(d, plan)
+	mistyped := p.checkAbsent(ctx, d, plan, registered)
 	if obstacles := obstaclesTo(plan); obstacles != nil && !d.force {
 		return fmt.Errorf("nothing was changed: %s; --force deletes anyway", strings.Join(obstacles, "; "))
 	}
@@ -40,7 +42,7 @@ func (p *program) deleteFromNsqds(ctx context.Context, d deletion) error {
 		if offline := p.mayBeOffline(ctx); offline != "" {
 			p.out.Warn(offline)
 		}
-		return p.showDeleted(d, plan.Sites, registered)
+		return cmp.Or(p.showDeleted(d, plan.Sites, registered), mistyped)
 	}
 	// A name that the registry lacks is sent too, so that only a client that may delete it reaches the nsqds.
 	for _, name := range d.names() {
@@ -55,7 +57,7 @@ func (p *program) deleteFromNsqds(ctx context.Context, d deletion) error {
 	if ctx.Err() != nil {
 		p.out.Warn("the registry is changed, but nsqds may still have it; run the command again")
 	}
-	return cmp.Or(ctx.Err(), unfinished, shown)
+	return cmp.Or(ctx.Err(), unfinished, shown, mistyped)
 }
 
 // registeredNames returns those of the names that the registry has.
@@ -73,15 +75,15 @@ func (p *program) registeredNames(ctx context.Context, d deletion) ([]api.Regist
 }
 
 // printPlan goes to standard error, which leaves the output to the result.
-func (p *program) printPlan(ctx context.Context, d deletion, plan nsqds.Deletion, registered []api.RegistryName) {
-	found := slices.Clone(registered)
+func (p *program) printPlan(d deletion, plan nsqds.Deletion) {
 	var withoutChannel []nsqds.Nsqd
+	hasConsumers := false
 	for _, s := range plan.Sites {
 		if s.LosesLastChannel {
 			withoutChannel = append(withoutChannel, s.Nsqd)
 		}
 		for _, q := range s.Queues {
-			found = append(found, q.RegistryName)
+			hasConsumers = hasConsumers || q.Consumers > 0
 			p.out.Note("%s on %s: %s, %s", q.RegistryName, s.Nsqd.DisplayName(), countMessages(q),
 				findings.Count(q.Consumers, "consumer"))
 		}
@@ -93,12 +95,39 @@ func (p *program) printPlan(ctx context.Context, d deletion, plan nsqds.Deletion
 		p.out.Warn(fmt.Sprintf("this leaves topic %s without a channel on %s, where new messages then pile up; "+
 			"stop its publishers, unless another consumer is coming", d.topic, listNsqds(withoutChannel)))
 	}
-	for _, name := range d.names() {
-		if !slices.Contains(found, name) { // This is no error, so that the command can be repeated.
-			one := deletion{topic: name.Topic, channels: strings.Fields(name.Channel)}
-			p.out.Warn(fmt.Sprint(cmp.Or(p.requireNames(ctx, one), absentf("%s does not exist", name))))
+	if hasConsumers && d.force {
+		p.out.Warn("a consumer that keeps running creates its channel again when it reconnects")
+	}
+}
+
+// checkAbsent warns of the names that neither the registry nor an nsqd has. It returns an error if one of them has not
+// been deleted either, so that a typo fails while a repeated command succeeds.
+func (p *program) checkAbsent(
+	ctx context.Context, d deletion, plan nsqds.Deletion, registered []api.RegistryName,
+) error {
+	found := slices.Clone(registered)
+	for _, s := range plan.Sites {
+		for _, q := range s.Queues {
+			found = append(found, q.RegistryName)
 		}
 	}
+	absent := slices.DeleteFunc(d.names(), func(name api.RegistryName) bool { return slices.Contains(found, name) })
+	if len(absent) == 0 {
+		return nil
+	}
+	deletions, unknown := p.client.Deletions(ctx) // nsqlookupd has no history.
+	var mistyped error
+	for _, name := range absent {
+		one := deletion{topic: name.Topic, channels: strings.Fields(name.Channel)}
+		p.out.Warn(fmt.Sprint(cmp.Or(p.requireNames(ctx, one), absentf("%s does not exist", name))))
+		wasDeleted := slices.ContainsFunc(deletions, func(r history.Record) bool {
+			return r.Topic == name.Topic && (r.Channel == name.Channel || r.Channel == "")
+		})
+		if unknown == nil && !wasDeleted && mistyped == nil {
+			mistyped = fmt.Errorf("%s was not found, and has not been deleted lately; check the name", name)
+		}
+	}
+	return mistyped
 }
 
 func countMessages(q nsqds.Queue) string {

@@ -121,6 +121,7 @@ func TestDelete(t *testing.T) {
 	}
 	trial := onNsqd("GET /config/nsqlookupd_tcp_addresses", ok(`["old1:4160","r1:4160"]`))
 	offline := onReplica("GET /cluster/status", offlineStatus(`,"offline":[{"producer":"n2:4150"}]`))
+	deletedC := onReplica("GET /cluster/history", ok(`{"records":[{"kind":"channel_deleted","topic":"t","channel":"c"}]}`))
 	leftover := func(s site) {
 		clear(s.registry)
 		s.replica.set("GET /cluster/status", ok(`{"id":"1","name":"r1","summary":{"title":"-"},`+
@@ -180,6 +181,7 @@ func TestDelete(t *testing.T) {
 		{"another channel's", retire, func(s site) { s.queues["ab"] = consumer }, 0, both, ""},
 		{"a consumer, forced", retire + " --force", func(s site) { s.queues["a"] = consumer },
 			0, both, "with 5 messages"},
+		{"it may return", retire + " --force", func(s site) { s.queues["a"] = consumer }, 0, both, "its channel again"},
 		{"a late consumer", retire, func(s site) { s.after(s.replica, func() { s.queues["a"] = consumer }) },
 			1, "registry:a", "has just subscribed"},
 		{"a trial", retire, trial, 1, "", "other lookupds (old1:4160) also serve NSQD"},
@@ -222,6 +224,9 @@ func TestDelete(t *testing.T) {
 		{"repeated", retire, func(s site) { delete(s.registry, "a") }, 0, "nsqd:a", "from 1 nsqd, with 60 messages"},
 		{"a topic, repeated", "topic delete t --from-nsqds", func(s site) { clear(s.registry) }, 0, "nsqd:t", ""},
 		{"nowhere", "channel delete t typo --from-nsqds", nil, 0, "", "warning: topic t has no channel typo"},
+		{"mistyped", "channel delete t typo --from-nsqds", deletedC, 1, "", "typo of topic t was not found"},
+		{"mistyped, dry", "topic delete u --from-nsqds --dry-run", deletedC, 1, "", "topic u was not found"},
+		{"deleted before", retire + " c", deletedC, 0, both, "warning: topic t has no channel c"},
 		{"twice at once", retire + " b", func(s site) { s.after(s.nsqd, func() { delete(s.queues, "b") }) },
 			0, "registry:a registry:b nsqd:a", "and 0 nsqds"},
 		{"interrupted", retire, func(s site) {
