@@ -31,6 +31,7 @@ func (s *Session) checkMachine() (changed bool) {
 	}
 	s.unreachableSince = 0
 	if isUnreachable {
+		//nolint:forbidigo // Doctor shows this time to operators.
 		s.unreachableSince = time.Now().Add(-silence).UnixMilli()
 	}
 	return true

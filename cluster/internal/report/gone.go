@@ -54,7 +54,8 @@ func goneNsqds(state *fsm.State, connectedNsqds []fsm.ProducerRow, idleTopics ma
 	for _, n := range connectedNsqds {
 		if producer := history.Producer(n.Producer()); n.UnreachableSince != 0 && n.Drained == nil {
 			// The time is by a replica's clock, which may be ahead. Another replica may have seen the nsqd stop since.
-			at := later(lastSeen[producer], history.At(min(n.UnreachableSince, now.UnixMilli())))
+			since := slices.MinFunc([]time.Time{history.At(n.UnreachableSince), now}, time.Time.Compare)
+			at := later(lastSeen[producer], since)
 			gone = append(gone, findings.GoneNsqd{Name: producer.String(), At: at, IsListed: true})
 		}
 	}

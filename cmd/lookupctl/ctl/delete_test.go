@@ -121,7 +121,8 @@ func TestDelete(t *testing.T) {
 	}
 	trial := onNsqd("GET /config/nsqlookupd_tcp_addresses", ok(`["old1:4160","r1:4160"]`))
 	offline := onReplica("GET /cluster/status", offlineStatus(`,"offline":[{"producer":"n2:4150"}]`))
-	deletedC := onReplica("GET /cluster/history", ok(`{"records":[{"kind":"channel_deleted","topic":"t","channel":"c"}]}`))
+	deletedC := onReplica("GET /cluster/history",
+		ok(`{"records":[{"kind":"channel_deleted","topic":"t","channel":"c"}]}`))
 	leftover := func(s site) {
 		clear(s.registry)
 		s.replica.set("GET /cluster/status", ok(`{"id":"1","name":"r1","summary":{"title":"-"},`+
@@ -160,7 +161,8 @@ func TestDelete(t *testing.T) {
 		{"force alone", "topic delete t --force", nil, 2, "", "requires --from-nsqds"},
 		{"skipped", "channel delete t a --skip-nsqds", nil,
 			0, "registry:a",
-			"undelete t a\n  to delete it and its messages: lookupctl --addr http://a channel delete --from-nsqds t a\n"},
+			"undelete t a\n  to delete it and its messages: " +
+				"lookupctl --addr http://a channel delete --from-nsqds t a\n"},
 		{"skipped, unseen", "topic delete t --skip-nsqds", onReplica("GET /nodes", denied),
 			0, "registry:t", "may still exist"},
 		{"skipped, dry", "topic delete t --skip-nsqds --dry-run", nil, 0, "", "would delete topic t"},

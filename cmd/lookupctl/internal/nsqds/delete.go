@@ -55,7 +55,7 @@ func (f *Fleet) PlanDeletion(ctx context.Context, topic string, channels []strin
 		return Deletion{}, err
 	}
 	d := Deletion{Topic: topic, Channels: channels}
-	// While the topic is listed on some nsqds, the others have it only after an unfinished deletion of the topic itself.
+	// While the topic is listed on some nsqds, the others have it only if its own deletion is unfinished.
 	isTopicListed := len(channels) > 0 && len(WithTopic(directory.Listed, topic)) > 0
 	for _, n := range directory.Listed {
 		isListed := len(WithTopic([]Nsqd{n}, topic)) > 0

@@ -35,7 +35,7 @@ type job struct {
 
 	// session.mu guards the following fields.
 	arrival fsm.Arrival
-	// isSurelyNew is set if the nsqd's fetch would have given it every channel that existed when it mentioned the topic.
+	// isSurelyNew is set if the nsqd's fetch would have got every channel that existed when it mentioned the topic.
 	isSurelyNew bool
 	// due is when to look at the job next.
 	due time.Time
