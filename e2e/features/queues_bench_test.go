@@ -14,6 +14,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -37,7 +38,7 @@ func BenchmarkQueues(b *testing.B) {
 }
 
 func benchQueues(b *testing.B, real, mocks int) {
-	l, client := harness.NewRaftlookupd(b), &http.Client{Timeout: time.Minute}
+	l, client := harness.NewRaftlookupd(b), &http.Client{Timeout: time.Minute, Transport: &http.Transport{}}
 	defer client.CloseIdleConnections()
 	l.Start(b)
 	get := func(url string) (string, error) {
@@ -52,8 +53,11 @@ func benchQueues(b *testing.B, real, mocks int) {
 		return string(body), err
 	}
 	var model string
+	var statsOfTopic []string
 	for range real {
 		model = startLoadedNsqd(b, l)
+		statsOfTopic = append(statsOfTopic,
+			model+"/stats?format=json&include_clients=false&include_mem=false&topic=topic0")
 		harness.Eventually(b, 5*time.Minute, func() error { _, err := get(model + "/ping"); return err })
 	}
 	stats := make(map[string]string)
@@ -108,6 +112,19 @@ func benchQueues(b *testing.B, real, mocks int) {
 			if strings.Contains(body, `"reason"`) || unansweredSample.MatchString(body) {
 				incomplete++
 			}
+		}
+		if mocks == 0 { // No program that asks every nsqd can be faster than this.
+			began := time.Now()
+			var requests sync.WaitGroup
+			for _, url := range statsOfTopic {
+				requests.Go(func() {
+					if _, err := get(url); err != nil {
+						b.Error(err)
+					}
+				})
+			}
+			requests.Wait()
+			times["floor"] = append(times["floor"], time.Since(began))
 		}
 	}
 	for name, all := range times {
