@@ -181,9 +181,10 @@ func (p *Page) Await(condition string) {
 
 // locateScript scrolls to the first visible element that matches a selector and contains the given
 // text, and returns the element's position. The script finds nothing while the view for the current
-// URL is still loading.
+// URL, or a part of it, is still loading, because the element may then move before the click arrives.
 const locateScript = `((selector, text) => {
 	if (document.querySelector("main").dataset.route != (location.hash || "#/")) return "";
+	if (document.querySelector("main [aria-busy=true]")) return "";
 	const element = [...document.querySelectorAll(selector)]
 		.find((e) => e.checkVisibility() && e.textContent.includes(text));
 	element?.scrollIntoView({block: "center"});

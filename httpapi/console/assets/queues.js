@@ -56,7 +56,7 @@ export function deliveryNotice({ topic, unanswered }) {
 export function queuesCard({ topic, error }) {
   const content = () => {
     if (error) return empty("The queues are unknown: ", name(error), ".");
-    if (!topic) return empty("Asking the nsqds…");
+    if (!topic) return empty(h("span", { "aria-busy": "true" }, "Asking the nsqds…"));
     if (topic.nsqds === 0) return empty(topic.unanswered > 0 ? "The queues are unknown." : "No nsqd has this topic.");
     const queues = queuesOf(topic);
     const pausedOn = new Set(topic.by_nsqd.filter((n) => n.paused).map((n) => n.node));
